@@ -191,37 +191,24 @@ async fn a_song_after_which_the_sleep_timer_pauses_plays_to_its_end() {
 }
 
 #[tokio::test(start_paused = true, flavor = "local")]
-async fn a_muting_sleep_timer_lets_the_song_end_at_every_level() {
-    // The first song fades out from second 48 to second 60, unless the fade is withdrawn.
-    for (level, entry_at_55) in [("--level-max=22", 1), ("--level-max=23", 2)] {
-        let cluster = Cluster::start(1, &["--renditions=none", level]).await;
-        let ann = Jam::at(&cluster, &[1]).named("ann");
-        ann.claim(&cluster).await;
-        let room = text(&ann.done("create Bedroom").await, "room").to_owned();
-
-        for sound in 1..=2 {
-            fs::write(ann.path(&format!("{sound}.wav")), song_with_silence(sound)).expect("a song");
-            ann.done(&format!("add ~/{sound}.wav")).await;
-        }
-        ann.all(&["room crossfade 12", "play", "sleep song --mute"]).await;
-        let _listener = ann.listen(&room);
-
-        sleep(Duration::from_secs(55)).await;
-        assert_eq!(ann.done("status").await["entry"], entry_at_55, "{level}");
-        assert_eq!(ann.done("sleep").await["sleep"]["mutes"], true, "{level}");
-
-        sleep(Duration::from_secs(50)).await;
-        assert!(ann.done("sleep").await["sleep"].is_null(), "{level}");
-    }
-}
-
-#[tokio::test(start_paused = true)]
-async fn below_its_level_the_setting_is_refused_by_its_name() {
-    let cluster = Cluster::start(1, &["--level-max=18"]).await;
+async fn a_muting_sleep_timer_lets_the_song_fade_out() {
+    // The first song fades out from second 48 to second 60.
+    let cluster = Cluster::start(1, &["--renditions=none"]).await;
     let ann = Jam::at(&cluster, &[1]).named("ann");
-    ann.done("create Kitchen").await;
+    ann.claim(&cluster).await;
+    let room = text(&ann.done("create Bedroom").await, "room").to_owned();
 
-    let (code, message) = ann.refusal("room crossfade 4").await;
-    assert_eq!(code, "level_needed");
-    assert!(message.contains("does not know `crossfade` yet"), "{message}");
+    for sound in 1..=2 {
+        fs::write(ann.path(&format!("{sound}.wav")), song_with_silence(sound)).expect("a song");
+        ann.done(&format!("add ~/{sound}.wav")).await;
+    }
+    ann.all(&["room crossfade 12", "play", "sleep song --mute"]).await;
+    let _listener = ann.listen(&room);
+
+    sleep(Duration::from_secs(55)).await;
+    assert_eq!(ann.done("status").await["entry"], 2);
+    assert_eq!(ann.done("sleep").await["sleep"]["mutes"], true);
+
+    sleep(Duration::from_secs(50)).await;
+    assert!(ann.done("sleep").await["sleep"].is_null());
 }

@@ -1,18 +1,15 @@
 //! A large song begins from its file, and gets its copy while it plays.
 
 use std::fs;
+use std::path::PathBuf;
 use std::time::Duration;
 
-use jam_proto::ids::RoomCode;
-use jam_proto::level::FeatureLevel;
 use serde_json::Value;
-use tokio::task::JoinSet;
 use tokio::time::sleep;
 
 use crate::calls::wait;
 use crate::cluster::Cluster;
-use crate::jam::{Jam, Running, text};
-use crate::listeners::{at, listen_at_level};
+use crate::jam::{Jam, Running};
 use crate::music::{Music, song};
 
 /// Such a file has 2.4 MB.
@@ -22,7 +19,6 @@ const LARGE_SECS: u32 = 150;
 struct Home {
     cluster: Cluster,
     jam: Jam,
-    room: RoomCode,
     listener: Running,
     music: Music,
 }
@@ -37,8 +33,7 @@ impl Home {
         cluster.wait_for_level().await;
 
         let jam = Jam::at(&cluster, &[3]);
-        let created = jam.done("create Attic").await;
-        let room = RoomCode::parse(text(&created, "room")).expect("a code");
+        jam.done("create Attic").await;
         wait("the scan", async || {
             let status = jam.done("library status").await;
             (status["items"] == files.len() && status["scanning"] == false).then_some(())
@@ -47,17 +42,15 @@ impl Home {
 
         let listener = jam.listen("");
         jam.expect_listeners(1, "paused").await;
-        Self { cluster, jam, room, listener, music }
+        Self { cluster, jam, listener, music }
     }
 
-    /// A player of the last release, for whose sake a song stays on its provisional track.
-    async fn add_older_player(&self) -> JoinSet<()> {
-        let level = FeatureLevel::CROSSFADE.0;
-        let (leader, _) = self.cluster.leader().await;
-        let players = listen_at_level(&at(&self.cluster, leader), &self.room, 1, level);
-        let count = async || self.jam.done("status").await["listeners"].as_array().map(Vec::len);
-        wait("the older player", async || (count().await == Some(2)).then_some(())).await;
-        players
+    /// Holds up the copy of a file on the first node, as a slow link would, until the returned
+    /// folder is removed.
+    fn hold_up_copy(&self, file: &[u8]) -> PathBuf {
+        let part = self.cluster.data(1).join(format!("uploads/{}.part", blake3::hash(file)));
+        fs::create_dir_all(&part).expect("a folder");
+        part
     }
 
     async fn current(&self) -> Value {
@@ -94,18 +87,16 @@ fn large_song(sound: u32, title: &str) -> Vec<u8> {
 async fn a_song_plays_from_its_file_through_another_node_and_on_from_its_copy() {
     let file = large_song(1, "Ebb");
     let home = Home::start(std::slice::from_ref(&file)).await;
-    let older_player = home.add_older_player().await;
-
-    let answer = home.jam.done("play --find Ebb").await;
-    assert_eq!(answer["state"], "copied");
-    assert_eq!(answer["track"], *blake3::hash(&file).to_string());
+    let obstacle = home.hold_up_copy(&file);
+    let _request = home.jam.spawn("play --find Ebb");
+    home.jam.expect_listeners(1, "playing").await;
 
     // This is further than the source cuts ahead.
     sleep(Duration::from_secs(70)).await;
     let before = home.current().await;
     assert_ne!(before["track"], *blake3::hash(&file).to_string());
 
-    drop(older_player);
+    fs::remove_dir(obstacle).expect("removed");
     let after = home.wait_for_track(&file).await;
     for field in ["entry", "title", "gain_millibels"] {
         assert!(!before[field].is_null(), "no {field} in {before}");
@@ -118,25 +109,29 @@ async fn a_song_plays_from_its_file_through_another_node_and_on_from_its_copy() 
 
 #[tokio::test(start_paused = true, flavor = "local")]
 async fn a_seek_reaches_any_part_of_a_song_that_plays_from_its_file() {
-    let home = Home::start(&[large_song(1, "Ebb")]).await;
-    let _older_player = home.add_older_player().await;
+    let file = large_song(1, "Ebb");
+    let home = Home::start(std::slice::from_ref(&file)).await;
+    home.hold_up_copy(&file);
+    let _request = home.jam.spawn("play --find Ebb");
+    home.jam.expect_listeners(1, "playing").await;
 
-    home.jam.all(&["play --find Ebb", "seek 2:00"]).await;
+    home.jam.done("seek 2:00").await;
     sleep(Duration::from_secs(5)).await;
-    home.jam.expect_listeners(2, "playing").await;
+    home.jam.expect_listeners(1, "playing").await;
+    assert_eq!(home.count_copies().await, 0);
 }
 
 #[tokio::test(start_paused = true, flavor = "local")]
 async fn a_song_that_has_begun_plays_on_when_the_machine_with_its_file_dies() {
     let file = large_song(1, "Ebb");
     let mut home = Home::start(std::slice::from_ref(&file)).await;
-    let older_player = home.add_older_player().await;
-    home.jam.done("play --find Ebb").await;
+    let answer = home.jam.done("play --find Ebb").await;
+    assert_eq!(answer["state"], "copied");
+    assert_eq!(answer["track"], *blake3::hash(&file).to_string());
     sleep(Duration::from_secs(5)).await;
 
     home.cluster.kill(1);
     home.wait_for_track(&file).await;
-    drop(older_player);
 
     sleep(Duration::from_secs(65)).await;
     home.expect_no_silence().await;
@@ -173,9 +168,10 @@ async fn a_small_song_and_one_that_waits_its_turn_are_copied_first() {
 async fn songs_that_are_skipped_at_once_are_not_copied() {
     let files = Vec::from_iter((1..=7).map(|sound| large_song(sound, &format!("Wave {sound}"))));
     let home = Home::start(&files).await;
-    let _older_player = home.add_older_player().await;
+    home.hold_up_copy(&files[0]);
 
-    home.jam.done("play --shuffle").await;
+    let _request = home.jam.spawn("play --all");
+    home.wait_for_title("Wave 1").await;
     for _ in 0..4 {
         let skipped = home.current().await["title"].clone();
         home.jam.done("skip").await;
@@ -185,17 +181,16 @@ async fn songs_that_are_skipped_at_once_are_not_copied() {
         })
         .await;
     }
-    assert_eq!(home.count_copies().await, 1, "only the song that was asked for");
+    assert_eq!(home.count_copies().await, 0);
 
-    wait("this song and the next", async || (home.count_copies().await >= 3).then_some(())).await;
+    wait("this song and the next", async || (home.count_copies().await >= 2).then_some(())).await;
 }
 
 #[tokio::test(start_paused = true, flavor = "local")]
-async fn a_song_whose_length_was_wrong_gets_its_copy_although_an_older_player_listens() {
+async fn a_song_whose_length_was_wrong_gets_its_copy() {
     // The header of two joined files declares the length of the first.
     let file = include_bytes!("../../../docs/tunes/lantern-street.mp3").repeat(2);
     let home = Home::start(std::slice::from_ref(&file)).await;
-    let _older_player = home.add_older_player().await;
 
     home.jam.done("play --find Lantern").await;
     home.wait_for_track(&file).await;
@@ -209,12 +204,8 @@ async fn a_song_plays_on_from_its_file_and_gets_its_new_title_after_a_retag() {
     let retagged = large_song(1, "Ebb and Flow");
     let home = Home::start(std::slice::from_ref(&file)).await;
 
-    // These folders hold the copy up, as a slow link would.
-    let uploads = home.cluster.data(1).join("uploads");
-    let part_of = |file: &[u8]| uploads.join(format!("{}.part", blake3::hash(file)));
-    for version in [&file, &retagged] {
-        fs::create_dir_all(part_of(version)).expect("a folder");
-    }
+    home.hold_up_copy(&file);
+    let obstacle = home.hold_up_copy(&retagged);
     let _request = home.jam.spawn("play --find Ebb");
     home.jam.expect_listeners(1, "playing").await;
     sleep(Duration::from_secs(10)).await;
@@ -226,7 +217,7 @@ async fn a_song_plays_on_from_its_file_and_gets_its_new_title_after_a_retag() {
     home.expect_no_silence().await;
     assert_eq!(home.current().await["title"], "Ebb and Flow");
 
-    fs::remove_dir(part_of(&retagged)).expect("removed");
+    fs::remove_dir(obstacle).expect("removed");
     assert_eq!(home.wait_for_track(&retagged).await["title"], "Ebb and Flow");
 }
 
@@ -234,7 +225,7 @@ async fn a_song_plays_on_from_its_file_and_gets_its_new_title_after_a_retag() {
 async fn a_song_plays_on_while_its_file_is_on_the_way_to_another_folder() {
     let files = [1, 2].map(|sound| large_song(sound, &format!("Wave {sound}")));
     let home = Home::start(&files).await;
-    let older_player = home.add_older_player().await;
+    let obstacle = home.hold_up_copy(&files[1]);
     let aside = home.music.beside("aside.wav");
 
     home.jam.all(&["play --all", "skip"]).await;
@@ -246,7 +237,7 @@ async fn a_song_plays_on_while_its_file_is_on_the_way_to_another_folder() {
 
     fs::rename(&aside, home.music.path("Tides/2.wav")).expect("moved");
     home.jam.done("library scan --wait").await;
-    drop(older_player);
+    fs::remove_dir(obstacle).expect("removed");
     home.wait_for_track(&files[1]).await;
     assert!(!home.listener.stdout().contains("cut_short"));
 }
@@ -263,9 +254,7 @@ async fn a_song_plays_on_when_its_file_is_copied_to_another_node_and_deleted() {
     let is_scanned = async || home.jam.done("library status").await["items"] == 4;
     wait("the other folder", async || is_scanned().await.then_some(())).await;
 
-    // This folder holds the copy up on the first node, as a slow link would.
-    let part = format!("uploads/{}.part", blake3::hash(&files[1]));
-    fs::create_dir_all(home.cluster.data(1).join(part)).expect("a folder");
+    home.hold_up_copy(&files[1]);
     home.jam.all(&["play --all", "skip"]).await;
     home.wait_for_title("Wave 2").await;
 
@@ -284,7 +273,7 @@ async fn a_song_plays_on_when_its_file_is_copied_to_another_node_and_deleted() {
 async fn a_song_whose_file_is_deleted_before_its_copy_ends_with_the_reason() {
     let files = [1, 2].map(|sound| large_song(sound, &format!("Wave {sound}")));
     let home = Home::start(&files).await;
-    let _older_player = home.add_older_player().await;
+    home.hold_up_copy(&files[1]);
 
     home.jam.all(&["play --all", "skip"]).await;
     home.wait_for_title("Wave 2").await;

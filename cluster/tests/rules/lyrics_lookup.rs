@@ -339,9 +339,3 @@ async fn only_an_operator_controls_the_lookup_and_only_with_an_allowed_address()
     }
     assert_eq!(home.jam.done("library lyrics").await["enabled"], false);
 }
-
-#[tokio::test(start_paused = true)]
-async fn the_lookup_waits_for_its_level() {
-    let home = Home::start(1, &["--level-max=23"]).await;
-    assert_eq!(home.jam.refusal(&turn_on()).await.0, "level_needed");
-}

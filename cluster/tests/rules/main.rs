@@ -68,6 +68,7 @@ mod live;
 mod long_lists;
 mod lyrics_lookup;
 mod members;
+mod old_entries;
 mod operators;
 mod own_files;
 mod pages;

@@ -32,15 +32,6 @@ async fn a_login_gains_and_loses_the_rights_of_an_operator_at_once() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_new_changes_wait_for_their_level() {
-    let cluster = Cluster::start(1, &["--level-max=19"]).await;
-    let [olga, _] = olga_and_bob(&cluster).await;
-    for command in ["people promote Bob", "library restore song-1"] {
-        assert_eq!(olga.refusal(command).await.0, "level_needed", "{command}");
-    }
-}
-
-#[tokio::test(start_paused = true)]
 async fn an_operator_restores_one_of_two_hidden_songs() {
     let stage = Stage::start(&[]).await;
     let [olga, bob] = olga_and_bob(&stage.cluster).await;

@@ -108,7 +108,7 @@ async fn songs_that_were_made_of_a_backup_become_uploads_again_with_their_likes(
     music.put(format!("usb/{}", stored(&shared)), 9, "TIT2=Shared|TCON=a");
     music.put("monday.bak", 7, "TIT2=Whole");
     let flags = [ORIGINALS, &music.flag()];
-    let mut cluster = Cluster::start_with_first(1, &flags, &["--level-max=21"]).await;
+    let mut cluster = Cluster::start(1, &flags).await;
     sleep(SETTLE).await;
 
     let jam = Jam::at(&cluster, &[1]);
@@ -124,7 +124,6 @@ async fn songs_that_were_made_of_a_backup_become_uploads_again_with_their_likes(
     music.write(format!("usb/{}", stored(&private)), &private);
     music.write(format!("usb/{}", stored(&shared)), &shared);
     music.write("monday.bak", &backup_of(&private));
-    cluster.set_flags(1, &[]);
     cluster.run(1);
     sleep(SETTLE).await;
 

@@ -143,13 +143,11 @@ async fn a_guest_whose_page_has_closed_is_away_for_half_an_hour() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_guest_who_never_listened_is_away_only_if_walls_can_be_told_apart() {
-    for (level, away) in [("--level-max=19", 0), ("--level-max=20", 1)] {
-        let site = Site::start(1, &[level]).await;
-        guest(&site, "Sam").await;
-        let mut host = Socket::open(&site, 1, "/web/room", &site.operator).await;
-        assert_eq!(host.until("here").await["away"], away, "{level}");
-    }
+async fn a_guest_who_never_listened_is_away() {
+    let site = Site::start(1, &[]).await;
+    guest(&site, "Sam").await;
+    let mut host = Socket::open(&site, 1, "/web/room", &site.operator).await;
+    assert_eq!(host.until("here").await["away"], 1);
 }
 
 #[tokio::test(start_paused = true)]

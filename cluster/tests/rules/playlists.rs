@@ -41,17 +41,6 @@ async fn a_deleted_playlist_is_listed_exported_restored_and_erased() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn below_the_level_of_the_trash_a_deletion_is_said_to_be_final() {
-    let stage = Stage::start(&["--level-max=18"]).await;
-    let ann = stage.person("ann");
-    ann.done("playlist create Road zebra").await;
-
-    let shown = ann.typed("playlist delete Road").await;
-    assert!(shown.contains("this can't be undone"), "{shown}");
-    assert!(!shown.contains("30 days"), "{shown}");
-}
-
-#[tokio::test(start_paused = true)]
 async fn a_smart_playlist_returns_with_its_rules_and_its_weekly_time() {
     let stage = Stage::start(&[]).await;
     let ann = stage.person("ann");

@@ -4,8 +4,6 @@ use std::fs;
 
 use jam_proto::command::Command;
 use jam_proto::ids::RoomCode;
-use jam_proto::wire::v1::InspectRequest;
-use jam_proto::wire::v1::cluster_client::ClusterClient;
 
 use crate::calls::{Session, create};
 use crate::cluster::{Cluster, wait};
@@ -80,23 +78,6 @@ async fn nodes_that_have_all_moved_find_each_other_by_their_flags() {
     wait("the new addresses", async || {
         let nodes = cluster.status(2).await.ok()?.nodes;
         nodes.iter().map(|node| &node.address).eq(&addresses).then_some(())
-    })
-    .await;
-}
-
-#[tokio::test(start_paused = true)]
-async fn a_moved_node_gives_its_report_before_its_address_is_recorded() {
-    // At this level, the log never records a new address.
-    let mut cluster = Cluster::start(3, &["--level-max=1"]).await;
-    cluster.kill_all();
-    cluster.move_all();
-    cluster.run_all();
-
-    // The check before a removal counts these reports.
-    wait("the reports of a majority", async || {
-        let (leader, _) = cluster.leader().await;
-        let survey = ClusterClient::new(cluster.channel(leader)).inspect(InspectRequest {}).await;
-        (survey.ok()?.into_inner().reports.len() >= 2).then_some(())
     })
     .await;
 }

@@ -1,7 +1,6 @@
-//! Music folders: hung ones, upgrades, copies and their renditions.
+//! Music folders: hung ones, copies and their renditions.
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use jam_proto::wire::v1::sources_client::SourcesClient;
@@ -10,8 +9,8 @@ use tokio::time::sleep;
 
 use crate::calls::upload;
 use crate::cluster::{Cluster, wait};
-use crate::jam::{Jam, text};
-use crate::music::{Music, edited, song};
+use crate::jam::Jam;
+use crate::music::{Music, song};
 
 const ORIGINALS: &str = "--renditions=none";
 
@@ -69,89 +68,6 @@ async fn a_scan_passes_a_hung_subfolder() {
     assert_eq!((status.items, status.missing), (3, 0));
     let skipped = status.sources[0].skipped_files.iter().find(|file| file.path == "b");
     assert!(skipped.is_some_and(|file| file.reason.contains("does not respond")), "{status:?}");
-}
-
-/// The copy of each song, by id.
-async fn copies(jam: &Jam) -> BTreeMap<String, String> {
-    let songs = jam.rows("songs").await;
-    songs.iter().map(|song| (text(song, "id").into(), text(song, "track").into())).collect()
-}
-
-#[tokio::test(start_paused = true)]
-async fn a_doubled_library_lists_each_song_once_after_the_upgrade_and_merges_none() {
-    let music = Music::new();
-    (1..=4).for_each(|number| music.write(format!("{number}.wav"), &song(number, 6, "")));
-    let mut cluster =
-        Cluster::start_with_first(1, &[ORIGINALS], &[&music.flag(), "--level-max=11"]).await;
-    until(&cluster, |status| status.items == 4).await;
-
-    // Liked songs are copied.
-    let jam = Jam::at(&cluster, &[1]);
-    for number in 1..=4 {
-        jam.done(&format!("like song-{number} --user=ann")).await;
-    }
-    until(&cluster, |status| status.copied == 4).await;
-
-    // Level 11 takes a renamed source for a new one.
-    cluster.kill(1);
-    music.write("3.wav", &song(3, 6, "TIT2=Retagged"));
-    music.write("4.wav", &edited(song(4, 6, "")));
-    let renamed = format!("--music=Musik={}", music.root().display());
-    cluster.set_flags(1, &[&renamed, "--level-max=11"]);
-    cluster.run(1);
-    until(&cluster, |status| status.items == 8).await;
-    jam.done("like song-5 --user=bob").await;
-    let before = copies(&jam).await;
-
-    cluster.kill(1);
-    cluster.set_flags(1, &[&renamed]);
-    cluster.run(1);
-    let new_ids = ["song-5", "song-6", "song-7", "song-8"];
-    wait("each song once", async || {
-        let songs = jam.lines("songs").await;
-        let ids: BTreeSet<_> = songs.iter().filter_map(|song| song["id"].as_str()).collect();
-        ids.into_iter().eq(new_ids).then_some(())
-    })
-    .await;
-    assert_eq!(jam.done("likes --user=bob").await["id"], "song-5");
-    assert!(jam.column("id", "likes --user=ann").await.into_iter().rev().eq(new_ids));
-
-    // Nothing was merged, so the old name brings back the old songs with their copies.
-    cluster.kill(1);
-    cluster.set_flags(1, &[&music.flag()]);
-    cluster.run(1);
-    wait("the old songs", async || {
-        let like = jam.lines("likes --user=ann").await.pop()?;
-        (like["id"] == "song-1" && like["track"] == before["song-1"].as_str()).then_some(())
-    })
-    .await;
-}
-
-#[tokio::test(start_paused = true)]
-async fn a_library_regroups_when_the_feature_level_rises() {
-    let scanned = Music::new();
-    let uploaded = Music::new();
-    for (music, artist, sound) in [(&scanned, "Ann", 1), (&uploaded, "Bob", 3)] {
-        music.put("Side A/1.wav", sound, &format!("TIT2=a|TPE1={artist}|TALB=Record|TRCK=A1"));
-        music.put("Side B/1.wav", sound + 1, &format!("TIT2=b|TPE1={artist}|TALB=Record|TRCK=B1"));
-    }
-    let flags = [ORIGINALS, &scanned.flag()];
-    let mut cluster = Cluster::start_with_first(1, &flags, &["--level-max=11"]).await;
-    let jam = Jam::at(&cluster, &[1]);
-    jam.done("library scan --wait").await;
-    jam.done(&format!("library add '{}'", uploaded.root().display())).await;
-    let search = "search record --type album";
-    let ids = jam.column("id", search).await;
-    assert_eq!(ids.len(), 4);
-
-    cluster.kill(1);
-    cluster.set_flags(1, &[]);
-    cluster.run(1);
-    cluster.wait_for_level().await;
-    wait("two albums", async || (jam.lines(search).await.len() == 2).then_some(())).await;
-    for id in ids {
-        assert_eq!(jam.column("title", &format!("songs --album {id}")).await, ["a", "b"]);
-    }
 }
 
 async fn expect_states(jam: &Jam, wanted: &str) {

@@ -102,38 +102,6 @@ fn an_artist_has_the_joint_songs_of_their_own_album() -> Result<()> {
 }
 
 #[test]
-fn spellings_of_an_artist_merge_and_keep_their_ids_and_followers() -> Result<()> {
-    let mut site = Collection::start(1)?;
-    site.cluster.kill(1)?;
-    fs::remove_dir_all(site.path("node1"))?;
-    let names = ["Owls & Bo, The", "The Owls and Bo", "Owls & Bo"];
-    for (title, name) in ["a", "b", "c"].into_iter().zip(names) {
-        site.write(&format!("Music/{title}.mp3"), [title, name, "", "", ""])?;
-    }
-    site.cluster.start_node_with(1, &["--level-max=11"])?;
-    site.cluster.wait_for_all()?;
-    site.jam("host", "library scan --wait")?;
-    let owls = |site: &Collection| site.jam("host", "search owls --type artist");
-    let old = owls(&site)?;
-    let ids = Vec::from_iter(old.iter().filter_map(|artist| artist["id"].as_str()));
-    assert_eq!(ids.len(), 3);
-    for id in &ids {
-        site.jam("host", &format!("follow {id}"))?;
-    }
-    site.cluster.kill(1)?;
-    site.cluster.start_node(1)?;
-    site.cluster.wait_for_all()?;
-    wait_until("one artist", || Ok(owls(&site).ok().filter(|all| all.len() == 1)))?;
-    site.write("Music/d.mp3", ["d", "Owls and Bo", "", "", ""])?;
-    site.jam("host", "library scan --wait")?;
-    for id in ids {
-        assert_eq!(site.titles("host", &format!("songs --artist {id}"))?, ["a", "b", "c", "d"]);
-    }
-    assert_eq!(site.titles("host", "follow --type artist")?, ["The Owls and Bo"]);
-    Ok(())
-}
-
-#[test]
 fn browsing_lists_album_artists_and_shows_appearances_apart() -> Result<()> {
     let site = Collection::start(1)?;
     site.write("own/Hill/1.mp3", ["Up", "The Owls ft. Søren; Zed", "Hill", "1", ""])?;

@@ -1,13 +1,9 @@
-//! The terminal and the page show one guest link, also after an upgrade.
+//! The terminal and the page show one guest link.
 
-use rustix::process::Signal;
 use serde_json::{Value, json};
 
 use super::host::{Home, text};
 use crate::cluster::wait;
-
-/// The last one whose log has no standing links.
-const EARLIER_LEVEL: u32 = 19;
 
 /// The host in the web app.
 struct Page<'a> {
@@ -61,15 +57,9 @@ fn body_of(response: &str) -> Value {
 }
 
 #[tokio::test]
-async fn replacing_the_link_ends_the_one_that_was_printed_before_an_upgrade() {
+async fn replacing_the_link_ends_the_one_that_was_printed() {
     let ann = Home::new("ann");
-    let (mut earlier, first) =
-        ann.start(&mut ann.host_at_level(EARLIER_LEVEL, &["--output=none"])).await;
-    ann.jam(&["cluster", "feature-level", "hold"]);
-    earlier.end(Signal::TERM);
-    let (_host, upgraded) = ann.silent(&[]).await;
-    assert_eq!(upgraded["link"], first["link"]);
-    ann.jam(&["cluster", "feature-level", "raise"]);
+    let (_host, first) = ann.silent(&[]).await;
 
     let page = Page::log_in(&ann);
     wait("a standing link", async || page.has_standing_link().await.then_some(())).await;

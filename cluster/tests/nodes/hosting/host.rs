@@ -1,9 +1,8 @@
 //! A user with a music folder, and their `jam host`.
 
-use std::fs::{self, File, Permissions};
+use std::fs::{self, File};
 use std::io::{Read, Write};
 use std::net::TcpStream;
-use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitStatus, Stdio};
 
@@ -100,23 +99,6 @@ impl Home {
         let mut jam = self.command();
         jam.arg("host").args(words).envs(self.host_variables());
         jam
-    }
-
-    /// `jam host`, with a node that stands in for a release of an earlier feature level.
-    pub fn host_at_level(&self, level: u32, words: &[&str]) -> Command {
-        let jamd = env!("CARGO_BIN_EXE_jamd");
-        let wrapper = self.path("earlier/jamd");
-        fs::create_dir(self.path("earlier")).expect("a folder");
-        fs::write(&wrapper, format!("#!/bin/sh\nexec '{jamd}' --level-max={level} \"$@\"\n"))
-            .expect("a script");
-        fs::set_permissions(&wrapper, Permissions::from_mode(0o755)).expect("executable");
-
-        // It starts the `jamd` beside it.
-        let jam = self.path("earlier/jam");
-        fs::copy(Path::new(jamd).with_file_name("jam"), &jam).expect("a copy");
-        let mut command = self.program(&jam);
-        command.arg("host").args(words).envs(self.host_variables());
-        command
     }
 
     /// `scripts/party`, with the programs of this build.

@@ -97,20 +97,3 @@ async fn a_kick_ends_the_stream_and_a_close_is_its_last_event() {
     let closed = Some(wire::event::Kind::Closed(wire::RoomClosed {}));
     assert_eq!(timeout(TIMEOUT, end_of(stream)).await, Ok((closed, Some(ErrorCode::RoomClosed))));
 }
-
-#[tokio::test]
-async fn the_previous_feature_level_refuses_with_a_named_error() {
-    let site = Site::start(1, &["--level-max=6"]).await;
-    let close = RoomCommand {
-        session: SessionId([7; 16]),
-        number: 1,
-        room: site.room.clone(),
-        command: Command::Close,
-    };
-    let refusal = RoomsClient::new(site.at(1, &site.operator))
-        .submit(close.to_request(0))
-        .await
-        .expect_err("level 6");
-    assert_eq!(ErrorCode::of(&refusal), Some(ErrorCode::LevelNeeded));
-    assert!(refusal.message().contains("does not know `close` yet"), "{refusal}");
-}

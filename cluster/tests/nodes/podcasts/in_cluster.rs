@@ -23,7 +23,7 @@ fn downloads(site: &Publisher) -> Vec<String> {
 
 async fn wait_for_level(cluster: &Cluster, node: usize) {
     wait("the feature level", async || {
-        (cluster.status(node).await.ok()?.level >= FeatureLevel::SUBSCRIPTIONS.0).then_some(())
+        (cluster.status(node).await.ok()?.level >= FeatureLevel::CURRENT.0).then_some(())
     })
     .await;
 }
@@ -108,8 +108,7 @@ async fn a_restored_host_refreshes_a_subscription_whose_url_only_the_cluster_had
     site.publish(&["Moons"]);
     let (mut host, _) = ann.silent(&[&allowed(&site)]).await;
     let level = || ann.jam(&["cluster", "feature-level"])["level"].as_u64();
-    wait("the level", async || (level()? >= FeatureLevel::SUBSCRIPTIONS.0.into()).then_some(()))
-        .await;
+    wait("the level", async || (level()? >= FeatureLevel::CURRENT.0.into()).then_some(())).await;
     assert_eq!(ann.jam(&["podcast", "subscribe", &site.url("feed")])["fetched"], 1);
     fs::remove_dir_all(ann.path(".local/state/jam/podcasts")).expect("the files are removed");
     host.end(Signal::TERM);
@@ -128,8 +127,7 @@ async fn a_host_that_restores_a_backup_without_the_key_says_where_to_put_it() {
     site.publish(&["Moons"]);
     let (mut host, _) = ann.silent(&[&allowed(&site)]).await;
     let level = || ann.jam(&["cluster", "feature-level"])["level"].as_u64();
-    wait("the level", async || (level()? >= FeatureLevel::SUBSCRIPTIONS.0.into()).then_some(()))
-        .await;
+    wait("the level", async || (level()? >= FeatureLevel::CURRENT.0.into()).then_some(())).await;
     assert_eq!(ann.jam(&["podcast", "subscribe", &site.url("feed")])["fetched"], 1);
     let backup = ann.path("manual.jam").display().to_string();
     ann.jam(&["cluster", "backup", &backup, "--songs"]);

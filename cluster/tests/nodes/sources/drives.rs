@@ -24,8 +24,7 @@ use crate::volume::{not_run, succeeds};
 async fn node_with_room(music: &Music) -> (Node, RoomCode) {
     (1..=3).for_each(|number| music.write(format!("a/{number}.wav"), &song(number, 120, "")));
     let node = Node::start(&[&music.flag()]).await;
-    wait("the level", async || (node.state().level() >= FeatureLevel::MASTERED).then_some(()))
-        .await;
+    wait("the level", async || (node.state().level() >= FeatureLevel::CURRENT).then_some(())).await;
     let rooms = RoomsClient::new(channel(&node.address));
     let session = SessionId([1; 16]);
     let open =

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::fs;
 
-use jam_proto::level::FeatureLevel;
 use serde_json::Value;
 
 use super::node::{scan, until};
@@ -145,10 +144,10 @@ async fn a_dropped_folder_leaves_the_party_and_a_forgotten_one_returns_to_its_pl
 }
 
 /// A node whose four songs are liked, and so copied.
-async fn with_copies(music: &Music, level: &str) -> (Cluster, Jam) {
+async fn with_copies(music: &Music) -> (Cluster, Jam) {
     (1..=4).for_each(|it| music.write(format!("{it}.wav"), &song(it, 6, "")));
     let mut cluster = Cluster::of_nodes(1, &["--renditions=none"]);
-    cluster.set_flags(1, &[&music.flag(), level]);
+    cluster.set_flags(1, &[&music.flag()]);
     cluster.run(1);
     until(&cluster.address(1), |status| status.items == 4).await;
     let jam = Jam::at(&cluster, &[1]);
@@ -169,38 +168,9 @@ fn copies(jam: &Jam) -> BTreeMap<String, String> {
 }
 
 #[tokio::test]
-async fn an_upgrade_reads_the_bpm_tags_and_keeps_ids_and_copies() {
-    let music = Music::new();
-    // Jam measures no tempo that is this fast.
-    music.write("1.wav", &song(1, 6, "TBPM=300"));
-    let mut cluster = Cluster::of_nodes(1, &["--renditions=none"]);
-    cluster.set_flags(1, &[&music.flag(), "--level-max=13"]);
-    cluster.run(1);
-    until(&cluster.address(1), |status| status.items == 1).await;
-    let jam = Jam::at(&cluster, &[1]);
-    jam.done(&["like", "song-1", "--user=ann"]).await;
-    until(&cluster.address(1), |status| status.copied == 1).await;
-    let before = copies(&jam);
-    cluster.kill(1);
-
-    cluster.set_flags(1, &[&music.flag()]);
-    cluster.run(1);
-    wait("the feature level", async || {
-        (cluster.status(1).await.ok()?.level == FeatureLevel::CURRENT.0).then_some(())
-    })
-    .await;
-    wait("the tag", async || {
-        let fast = jam.done(&["playlist", "smart", "Fast", "tempo is 300", "--user=ann"]).await;
-        (fast["songs"] == 1).then_some(())
-    })
-    .await;
-    assert_eq!(copies(&jam), before);
-}
-
-#[tokio::test]
 async fn a_copy_that_differs_from_a_moved_file_is_set_aside() {
     let music = Music::new();
-    let (mut cluster, jam) = with_copies(&music, "--level-max=12").await;
+    let (mut cluster, jam) = with_copies(&music).await;
     cluster.set_flags(1, &[&format!("--music=Musik={}", music.root().display())]);
     cluster.run(1);
     let address = cluster.address(1);

@@ -36,11 +36,6 @@ impl Home {
         let site = Site::start(size, &[&format!("--allow-fetch={}", address(MACHINE))]).await;
         let service = Service::start(site.cluster.listen_as(MACHINE).await, TOKEN);
         let home = Self { site, service };
-        // Removing nothing fails only below the feature level.
-        wait("the feature level", async || {
-            home.scrobbling().remove(wire::RemoveScrobblerRequest { id: 0 }).await.ok()
-        })
-        .await;
         let track = home.upload().await;
         let enqueue = Command::Enqueue { track, next: false, title: String::new() };
         for command in [enqueue, Command::Play { entry: Some(EntryId(1)) }] {
