@@ -73,7 +73,7 @@ pub struct Probes;
 impl Conversation for Probes {
     /// Answers a page's clock probes and passes on its reports, until the socket ends.
     async fn hold(web: &Web, socket: &mut Socket, visitor: Visitor) -> Result<(), End> {
-        let origin = origin::of_stream(&call(&visitor.extensions, ()), &web.rooms.cluster_id);
+        let origin = origin::of_request(&call(&visitor.extensions, ()), &web.rooms.cluster_id);
         let mut exchange = Exchange::new(web.time.clone(), visitor.admitted.who.clone(), origin);
         cpu_share::expect_first_probe();
         let page = web.relay.add_page();
