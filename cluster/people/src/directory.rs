@@ -18,6 +18,7 @@ use jam_engine::group::shard::Group;
 use jam_engine::metrics::{Page, counters};
 use jam_engine::time::clock::NodeClock;
 use jam_proto::ids::{InviteId, TrackId};
+use jam_proto::level::FeatureLevel;
 use jam_proto::people::rights::{Circumstances, LEEWAY_SECS, Need, Principal};
 use jam_proto::people::secrets::ADMIN_TOKEN_PREFIX;
 use jam_proto::people::{Actor, Change, Denial, People, Person, Request};
@@ -275,7 +276,10 @@ impl Directory {
         if let Some(Kind::Invite(invite)) = &asked.kind {
             asked.expires_unix = self.now_unix() + i64::from(invite.lifetime_secs);
         }
-        asked.now_unix = self.now_unix();
+        // An operator may have to log in before the raise, and an earlier level refuses the date.
+        if self.group.read(Shard::level) >= FeatureLevel::HOUSEHOLD {
+            asked.now_unix = self.now_unix();
+        }
         if asked.admin && matches!(asked.kind, Some(Kind::Invite(_))) {
             asked.hosting = self.hosting().await?;
         }
