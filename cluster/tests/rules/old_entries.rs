@@ -71,7 +71,7 @@ async fn index(cluster: &Cluster, source: SourceId, files: Vec<IndexedFile>) {
     commit(cluster, None, Kind::IndexFiles(batch)).await;
 }
 
-/// An entry as level 11 has stored it: without the later fields, and with another salt in its stamp.
+/// An entry as level 11 has stored it: without the later fields, and with another salt.
 fn at_level_11(mut entry: ItemDetails) -> ItemDetails {
     if let Some(file) = &mut entry.file {
         file.stamp ^= 1 << 32;

@@ -3,8 +3,8 @@
 //! A wall is only a listener, and may not ask for the room's standing link. So its owner makes a
 //! permit for it: an invite whose secret is a keyed hash of the minute in which it was made. The
 //! wall and its owner share the key, which finds that invite but gives no right to make one. While
-//! its permit is open, a wall gets the standing link. A permit without a label was stored
-//! before there were standing links, and is itself the guest link.
+//! its permit is open, a wall gets the standing link. A permit without a label was stored before
+//! there were standing links, and is itself the guest link.
 //!
 //! A ban ends the permit too. The wall then gets a new one, for as long as the first would have
 //! lasted and its maker may invite.

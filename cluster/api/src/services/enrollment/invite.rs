@@ -23,7 +23,7 @@ use crate::config::JoinToken;
 const TOKEN_SECS_MAX: u32 = 24 * 3600;
 /// How long another machine waits for the founder, before it makes the token itself.
 const FOUNDER_TIMEOUT: Duration = Duration::from_secs(1);
-/// A machine that joined without an authority makes one within this time after the level has risen.
+/// A machine that joined without an authority makes one within this time after the raise.
 const AUTHORITY_TIMEOUT: Duration = Duration::from_secs(4);
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 

@@ -74,8 +74,8 @@ async fn correct(
     Ok(())
 }
 
-/// Prepares a file's new entry for the log. If the file has an item, that stays in the album that it
-/// was grouped into, unless the file now implies another one.
+/// Prepares a file's new entry for the log. If the file has an item, that stays in the album that
+/// it was grouped into, unless the file now implies another one.
 pub fn update_for_log(state: &Shard, id: Option<ItemId>, new: ItemDetails) -> ItemDetails {
     match id.and_then(|id| state.library().item(id)).map(|item| item.details()) {
         Some(ItemDetails { grouping, album_key, disc, encoding, .. })
