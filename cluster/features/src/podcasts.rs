@@ -137,18 +137,13 @@ impl PodcastsService {
         let state = changes.current().await?;
         who.expect_hear(id).await?;
 
-        // Older nodes would drop the field, and their state would differ.
-        if state.level() < jam_proto::level::FeatureLevel::HOUSEHOLD {
-            new.subscribed_on.clear();
-        }
-
         let track = state.track(&id).cloned().ok_or(Denial::TrackGone)?;
         let absent = || {
             ApiError::Unavailable("this node does not have the episode yet; try again".to_owned())
         };
         let file = self.blobs.file(&id.into()).await.ok_or_else(absent)?;
         let source = jam_media::source(Cursor::new(file.clone()), track.bytes);
-        let tags = changes.compute(move || details::of_upload(file, &track, "")).await?;
+        let tags = changes.compute(move || details::of_upload(file, &track)).await?;
         if new.from_tags {
             new.author.clone_from(&tags.artist);
             new.chapters = changes.compute(move || spoken::read_chapters(source)).await?;

@@ -49,7 +49,6 @@ impl Parts {
         let sources = Sources::new(changes.clone(), blobs.clone(), &self.music, added, &self.data);
         tasks.spawn(sources.clone().run());
         tasks.spawn(self.leader(&changes.group).repeat(MarkSourcesOffline::default()));
-        tasks.spawn(sources.clone().rescan_after_upgrade());
         let regrouping = RegroupAlbums::new(sources.regrouper.clone(), blobs.clone());
         tasks.spawn(self.leader(&changes.group).repeat(regrouping));
 
@@ -71,7 +70,7 @@ impl Parts {
         sources: &Arc<Sources>,
         tasks: &mut ServingTasks<'_>,
     ) {
-        let settling = SettleProvisional::new(sources.clone(), self.presence.clone());
+        let settling = SettleProvisional::new(sources.clone());
         tasks.spawn(self.leader(joined.group).repeat(settling));
 
         let sources = sources.clone();

@@ -1,4 +1,4 @@
-//! Plans how several songs begin from feature level 12 on: as the room's list, or as requests.
+//! Plans how several songs begin: as the room's list, or as requests.
 
 mod filtered;
 
@@ -19,9 +19,8 @@ use jam_proto::wire::log::v1::{
 };
 use jam_proto::wire::v1::{QueueReply, QueueRequest};
 
-use super::{
-    ATTEMPTS_MAX, Attempt, Start, expect_first_playable, no_songs, not_in, parse_id, seed, title,
-};
+use super::refusals::{expect_first_playable, no_songs, not_in};
+use super::{ATTEMPTS_MAX, Attempt, Start, parse_id, seed, title};
 use crate::library::catalog::Query;
 use crate::library::members::Members;
 use crate::library::rows::kind_of_title;
@@ -89,9 +88,11 @@ fn list_title(
     }
 
     // A genre replaces the title of the whole library.
-    let (title, filters) = match english.strip_prefix(&unfiltered.english) {
-        Some(filters) => (unfiltered, filters),
-        None => (Phrased::name(&english), ""),
+    let (title, filters) = if is_library && genre.is_some() {
+        (Phrased::name(&english), "")
+    } else {
+        let filters = &english[unfiltered.english.len()..];
+        (unfiltered, filters)
     };
     titles::around(phrase!(filtered, "{title}{filters}", title, filters), title)
 }
@@ -112,7 +113,7 @@ fn start_of_list(
     let songs = &songs[first_at..];
 
     let whole = state.orders().playable_list(state.view(), list, all);
-    let is_list = super::starts_list(request, Selection::parse(&list.plan.selection));
+    let is_list = starts_list(request, Selection::parse(&list.plan.selection));
     let attempt = |slot: &Slot| {
         let change = if is_list {
             as_list(&whole, *slot, queue)
@@ -153,6 +154,11 @@ fn start_of_list(
             ..QueueReply::default()
         },
     })
+}
+
+/// Whether several songs become the room's list, rather than requests.
+fn starts_list(request: &QueueRequest, selection: Option<Selection>) -> bool {
+    matches!(request.when.as_str(), "now" | "list") || selection == Some(Selection::Library)
 }
 
 /// Explains why a list lacks the chosen song, or all songs, if the room's guests are the reason.

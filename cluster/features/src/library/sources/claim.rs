@@ -10,7 +10,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use jam_engine::error::api_error::ApiError;
 use jam_engine::refuse;
-use jam_proto::level::FeatureLevel;
 use jam_proto::library::{Library, Source, SourceId};
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::library_change::Kind;
@@ -25,6 +24,8 @@ use super::overlap::{Overlap, measure, predecessor};
 use super::root::Lane;
 use crate::changes::{NO_CALLER, operation};
 
+/// How the log says that no node reads a source, or that no source has a name.
+const NO_NODE: u64 = 0;
 /// The overlap from which two folders count as the same. A mirror may lag a little.
 const SAME_PERCENT: usize = 90;
 /// The overlap from which a folder counts as one of this node's dropped sources at a new path.
@@ -69,16 +70,15 @@ impl Claim {
     ) -> Result<Role, ApiError> {
         let changes = &sources.changes;
         let node = changes.group.place();
-        let settled_role = |state: &Shard, id: SourceId, source: &Source| {
-            let is_claimed = source.node != node
-                || state.level() < FeatureLevel::HOUSEHOLD
-                || source.location == folder.location && !source.is_dropped;
+        let settled_role = |id: SourceId, source: &Source| {
+            let is_claimed =
+                source.node != node || source.location == folder.location && !source.is_dropped;
             if is_claimed { settled(id, source, node, is_readable) } else { None }
         };
 
         let role = changes.group.read(|state| {
             let (id, source) = self.known(state.library(), folder, node)?;
-            settled_role(state, id, source)
+            settled_role(id, source)
         });
         if let Some(role) = role {
             return Ok(role);
@@ -110,26 +110,21 @@ impl Claim {
                 Verdict::Wait(role) => return Ok(role),
             }
         }
-        if let Some(role) = found.and_then(|(id, source)| settled_role(&state, id, source)) {
+        if let Some(role) = found.and_then(|(id, source)| settled_role(id, source)) {
             return Ok(role);
         }
 
         let (name, reader) = match found {
             Some((_, source)) => (source.name.clone(), source.node),
-            None => (free_name(&library, &folder.settings.name), 0),
+            None => (free_name(&library, &folder.settings.name), NO_NODE),
         };
-        let set =
-            SetSource { name: name.clone(), node, online: is_readable, if_node: Some(reader) };
-        let mut claim = operation(NO_CALLER, Kind::SetSource(set));
-        if state.level() >= FeatureLevel::HOUSEHOLD {
-            let predecessor = match found {
-                Some(_) => 0,
-                None => find_predecessor(sources, folder, &state).await?.map_or(0, |id| id.0),
-            };
-            let set = Some(SetSource { name, node, online: is_readable, if_node: Some(reader) });
-            let source = ClaimSource { set, location: folder.location, predecessor };
-            claim = folder_change(NO_CALLER, folder_change::Kind::Claim(source));
-        }
+        let predecessor = match found {
+            Some(_) => 0,
+            None => find_predecessor(sources, folder, &state).await?.map_or(0, |id| id.0),
+        };
+        let set = Some(SetSource { name, node, online: is_readable, if_node: Some(reader) });
+        let source = ClaimSource { set, location: folder.location, predecessor };
+        let claim = folder_change(NO_CALLER, folder_change::Kind::Claim(source));
 
         let answer = changes.propose(claim).await?;
         Ok(Role::Reader(answer.decode()))
@@ -240,10 +235,24 @@ fn settled(id: SourceId, source: &Source, node: u64, is_readable: bool) -> Optio
     }
 }
 
-/// The operation applies only while the node `reader` reads the source. With a `reader` of 0, it
-/// applies only while no source has this name.
-pub(super) fn set_offline(name: &str, reader: u64, node: u64) -> Op {
-    let set = SetSource { name: name.to_owned(), node, online: false, if_node: Some(reader) };
+/// The node that reads a source. It has none if its machine has not joined since a restore.
+pub(super) fn reading_node(source: &Source) -> Option<u64> {
+    (source.node != NO_NODE).then_some(source.node)
+}
+
+/// Takes a source offline, unless another node has claimed it meanwhile.
+pub(super) fn set_offline(source: &Source) -> Op {
+    offline_at(source, source.node)
+}
+
+/// Like [`set_offline`], and leaves the source without a node.
+pub(super) fn release(source: &Source) -> Op {
+    offline_at(source, NO_NODE)
+}
+
+fn offline_at(source: &Source, node: u64) -> Op {
+    let name = source.name.clone();
+    let set = SetSource { name, node, online: false, if_node: Some(source.node) };
     operation(NO_CALLER, Kind::SetSource(set))
 }
 

@@ -1,8 +1,7 @@
-//! Copies a song from its folder into the cluster, by the same path as an upload, and checks that
-//! it could be copied again.
+//! Copies a song from its folder into the cluster, by the same path as an upload.
 
 use std::collections::BTreeMap;
-use std::io::{self, ErrorKind};
+use std::io;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -16,15 +15,13 @@ use jam_proto::command::Rejection;
 use jam_proto::convert::cut_tag;
 use jam_proto::error_code::{self, ErrorCode};
 use jam_proto::ids::TrackId;
-use jam_proto::level::FeatureLevel;
 use jam_proto::library::{ItemId, SourceId};
 use jam_proto::limits::CHUNK_BYTES_MAX;
 use jam_proto::phrase;
 use jam_proto::phrase::{Phrase, Phrased};
 use jam_proto::shard::Shard;
-use jam_proto::wire::log::v1::library_change::Kind;
 use jam_proto::wire::log::v1::{ItemDetails, SetCopy, VerifiedCopy, folder_change};
-use jam_proto::wire::peer::v1::{SourceItem, SourceItems};
+use jam_proto::wire::peer::v1::SourceItem;
 use jam_songs::blobs::{Extras, Purpose, Received, SongError};
 use jam_songs::progress::{Progress, Stage};
 use tokio::time::{Instant, sleep, timeout};
@@ -38,14 +35,13 @@ use super::peers::{REPLY_MARGIN, answer};
 use super::prepare::{Failure, Prepared, prepare};
 use super::root::{Lane, not_responding};
 use super::{Sources, lock, stamp, walk};
-use crate::changes::{NO_CALLER, operation};
+use crate::changes::NO_CALLER;
 use crate::library::details::path_of;
 
 /// A caller waits this long. The copy goes on, and the next call joins it.
 const WAIT: Duration = Duration::from_secs(20);
 /// Long enough for the largest song over a slow uplink.
 const COPY_TIMEOUT: Duration = Duration::from_secs(3600);
-const VERIFY_TIMEOUT: Duration = Duration::from_secs(15);
 /// A file that can't be read is retried for this long before play orders skip it. A room may be
 /// silent meanwhile.
 const READ_RETRY_TIME: Duration = Duration::from_secs(4);
@@ -98,7 +94,8 @@ impl Sources {
         let track = self.copy_for(item, Purpose::Wanted).await?;
         let confirmed =
             timeout(WAIT, self.blobs.confirm(track)).await.map_err(|_| still_replicating())?;
-        confirmed.map(|()| track).map_err(unavailable)
+        confirmed.map_err(|error| unavailable(Phrased::or_other(&error, error.phrase())))?;
+        Ok(track)
     }
 
     /// Copies an item of this node's own sources, even if the catalog lists a copy. The copy may be
@@ -123,8 +120,10 @@ impl Sources {
                 lock(&this.copies).remove(&item);
                 copied.map_err(|_| not_responding())?
             };
-            let start =
-                || tokio::spawn(work).map(|ended| ended.map_err(unavailable)?).boxed().shared();
+            let start = || {
+                let stopped = |error| unavailable(Phrased::other(error));
+                tokio::spawn(work).map(move |ended| ended.map_err(stopped)?).boxed().shared()
+            };
             running.entry(item).or_insert_with(start).clone()
         };
 
@@ -147,11 +146,10 @@ impl Sources {
             if state.library().is_unreachable(item) {
                 let why =
                     "can't be read now, or is being written; `jam library status` may say why";
-                return Err(unavailable(format!("the file of '{}' {why}", song.title)));
+                return Err(ApiError::Unavailable(format!("the file of '{}' {why}", song.title)));
             }
 
-            let is_versioned = state.level() >= FeatureLevel::HOUSEHOLD;
-            let known = if is_versioned { self.copy_to_compare(&state, item) } else { None };
+            let known = self.copy_to_compare(&state, item);
             drop(state);
 
             let copied = tokio::select! {
@@ -161,7 +159,7 @@ impl Sources {
             };
             match copied {
                 Ok(track) => {
-                    self.record_copy(item, &song, track, is_versioned).await?;
+                    self.record_copy(item, &song, track).await?;
                     return Ok(track);
                 }
                 Err(Failure::Changed) => folder.rescan().await,
@@ -197,16 +195,11 @@ impl Sources {
         item: ItemId,
         song: &ItemDetails,
         track: TrackId,
-        is_versioned: bool,
     ) -> Result<(), ApiError> {
         let copy =
             SetCopy { item: item.0, track: track.to_wire(), fingerprint: song.fingerprint() };
-        let change = if is_versioned {
-            let copy = VerifiedCopy { copy: Some(copy), file_version: song.file_version() };
-            folder_change(NO_CALLER, folder_change::Kind::VerifyCopy(copy))
-        } else {
-            operation(NO_CALLER, Kind::SetCopy(copy))
-        };
+        let copy = VerifiedCopy { copy: Some(copy), file_version: song.file_version() };
+        let change = folder_change(NO_CALLER, folder_change::Kind::VerifyCopy(copy));
         self.changes.propose(change).await.map_err(unavailable)?;
 
         // Unreadable lyrics must not fail the copy. The next request for them copies them.
@@ -224,14 +217,12 @@ impl Sources {
         song: &ItemDetails,
         error: io::Error,
     ) -> ApiError {
-        // Without a mark, a file that is permanently denied would block its list forever.
-        if !self.marks_unreachable() && error.kind() == ErrorKind::PermissionDenied {
-            return unplayable(song, Phrased::other(format!("its file can't be read: {error}")));
-        }
-
         tracing::warn!(song = %item, %error, "could not read a song's file");
         match self.pass_over(folder, item, path_of(song), Obstacle::Reading).await {
-            Ok(()) => unavailable(format!("the file of '{}' can't be read: {error}", song.title)),
+            Ok(()) => ApiError::Unavailable(format!(
+                "the file of '{}' can't be read: {error}",
+                song.title
+            )),
             Err(failure) => unavailable(failure),
         }
     }
@@ -290,7 +281,7 @@ impl Sources {
             .root
             .clone()
             .run(Lane::Serve, move |root| prepare(root, &blobs, &song, &progress));
-        prepared.await.map_err(|error| Failure::Temporary(error.to_string()))?
+        prepared.await?
     }
 
     /// Prepares and uploads the song. If the `known` copy has the sound of the file, it is kept
@@ -323,78 +314,22 @@ impl Sources {
                 let mut chunk = vec![0; (bytes - at).min(CHUNK_BYTES_MAX as u64) as usize];
                 file.read_exact_at(&mut chunk, at).map(|()| Bytes::from(chunk))
             });
-            async move { Ok::<_, Status>(read.await?.map_err(unavailable)?) }
+            async move {
+                Ok::<_, Status>(read.await?.map_err(|error| unavailable(Phrased::other(error)))?)
+            }
         });
 
         let start = Received { id, bytes, offset: 0, file_name, origin: None };
         let extras = Extras { cover, ..Extras::default() };
-        match self.blobs.upload_for(purpose, start, chunks.boxed(), extras).await {
+        match self.blobs.upload(purpose, start, chunks.boxed(), extras).await {
             Ok(_) => Ok(id),
             Err(SongError::HashMismatch) => Err(Failure::Changed),
             Err(SongError::Unsupported(refusal)) => Err(refusal.into()),
             Err(error @ SongError::TooLarge(_)) => {
                 Err(Failure::Unplayable(Phrased::new(error, Phrase::new("large_song"))))
             }
-            Err(error) => Err(Failure::Temporary(error.to_string())),
+            Err(error) => Err(Failure::Temporary(Phrased::or_other(&error, error.phrase()))),
         }
-    }
-
-    /// The items whose files are present and unchanged right now, in the given order.
-    pub async fn verify(&self, items: &[ItemId]) -> Vec<ItemId> {
-        let state = self.changes.group.read(Shard::clone);
-        let mut by_source = BTreeMap::<_, SourceItems>::new();
-        for item in items {
-            if let Ok(Location { source, node, .. }) = locate(&state, *item) {
-                by_source.entry((source, node)).or_default().items.push(item.0);
-            }
-        }
-
-        let mut present = Vec::new();
-        for ((_, node), items) in by_source {
-            match self.verify_at(node, items).await {
-                Ok(verified) => present.extend(verified.items),
-                Err(error) => tracing::debug!(node, %error, "could not verify the files of copies"),
-            }
-        }
-
-        present.sort_unstable();
-        items.iter().copied().filter(|item| present.binary_search(&item.0).is_ok()).collect()
-    }
-
-    async fn verify_at(&self, node: u64, items: SourceItems) -> Result<SourceItems, ApiError> {
-        if node == self.changes.group.place() {
-            return timeout(VERIFY_TIMEOUT, self.verify_here(items))
-                .await
-                .map_err(|_| not_responding())?;
-        }
-        let (mut client, request) = self.call(node, items)?;
-        answer(node, VERIFY_TIMEOUT, client.verify_items(request)).await
-    }
-
-    /// Returns those of the items that this node could copy again now: their file is unchanged, or
-    /// their server still serves them.
-    pub(super) async fn verify_here(&self, asked: SourceItems) -> Result<SourceItems, ApiError> {
-        let state = self.changes.current().await?;
-        let mut items = Vec::new();
-        for item in asked.items {
-            let Ok((folder, song)) = self.locate_here(&state, ItemId(item)) else { continue };
-            if let Some(server) = &folder.server {
-                if Self::open_remote(server, &song).await.is_ok() {
-                    items.push(item);
-                }
-                continue;
-            }
-
-            let file = song.file.unwrap_or_default();
-            let is_current = folder.root.clone().run(Lane::Serve, move |root| {
-                root.open(stamp::path(&file.path))
-                    .is_ok_and(|(_, stat)| stamp::is_current(&file, &stat))
-            });
-            if is_current.await? {
-                items.push(item);
-            }
-        }
-        Ok(SourceItems { items })
     }
 
     pub(super) fn locate_here(
@@ -418,7 +353,7 @@ pub(super) fn locate(state: &Shard, id: ItemId) -> Result<Location, ApiError> {
         Some((id, source)) if source.is_online => {
             Ok(Location { source: id, node: source.node, song })
         }
-        Some((_, source)) if source.is_dropped => Err(unavailable(format!(
+        Some((_, source)) if source.is_dropped => Err(ApiError::Unavailable(format!(
             "'{}' has no copy, and is in the dropped folder '{}'; start with that folder again",
             song.title, source.name
         ))),
@@ -444,8 +379,9 @@ pub(crate) fn is_temporary(error: &ApiError) -> bool {
         )
 }
 
-fn unavailable(reason: impl ToString) -> ApiError {
-    ApiError::Unavailable(reason.to_string())
+/// A failure that a later attempt may not meet, whatever the kind of its cause.
+pub(super) fn unavailable(reason: impl Into<Phrased>) -> ApiError {
+    ApiError::phrased(ErrorCode::Unavailable, reason.into())
 }
 
 fn still_replicating() -> ApiError {

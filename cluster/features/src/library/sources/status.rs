@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use jam_engine::error::api_error::ApiError;
-use jam_proto::level::FeatureLevel;
 use jam_proto::library::{Source, SourceId, Viewer};
 use jam_proto::phrase;
 use jam_proto::phrase::{Phrase, Phrased};
@@ -15,6 +14,7 @@ use jam_proto::wire::peer::v1::ScanReportRequest;
 use jam_proto::wire::v1::{LibraryStatus, MovedSongs, SourceStatus};
 
 use super::Sources;
+use super::claim::reading_node;
 use super::folder::Folder;
 use super::peers::answer;
 
@@ -132,7 +132,7 @@ pub fn summarize(
             }
         }
     }
-    if operates && state.level() >= FeatureLevel::HOUSEHOLD {
+    if operates {
         count_moved(state, &mut sources);
         count_uses(state, &mut sources);
     }
@@ -231,14 +231,13 @@ fn count_uses(state: &Shard, sources: &mut BTreeMap<SourceId, SourceStatus>) {
 
 /// The report of the node that reads a source, or the reason why there is none.
 fn find_report(source: &Source, reports: &Reports) -> Result<SourceStatus, Phrased> {
-    let node = source.node;
+    let Some(node) = reading_node(source) else {
+        let problem = "its machine has not joined since the restore or recovery; `jam cluster invite` makes a token for it";
+        return Err(Phrased::other(problem));
+    };
     let all = match reports.get(&node) {
         Some(Ok(all)) => all,
         Some(Err(error)) => return Err(error.clone().into()),
-        None if node == 0 => {
-            let problem = "its machine has not joined since the restore or recovery; `jam cluster invite` makes a token for it";
-            return Err(Phrased::other(problem));
-        }
         None => return Err(Phrased::other(format!("node {node} is not a member of the cluster"))),
     };
 
