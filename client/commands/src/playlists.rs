@@ -25,7 +25,6 @@ use jam_screen::commands::JobKind;
 
 use self::args::{Page, PlaylistVerb, Which};
 use self::service::{AT_END, Like, Service};
-pub(crate) use self::show::add_to_export;
 use crate::common::run::{Context, Run};
 
 /// List, create, edit, share, import and play playlists

@@ -141,16 +141,3 @@ async fn open_service(
     service.cluster.extend(options.deadline);
     Ok(service)
 }
-
-/// Adds the user's episodes and positions to `jam me export`. Older nodes have neither.
-pub(crate) async fn add_to_export(options: &Options, all: &mut Value) -> Result<(), Failure> {
-    let mut service = Service::open(options, options.output(), Vec::new()).await?;
-    if service.cluster.status().level >= jam_proto::level::FeatureLevel::LIBRARY.0 {
-        let mut episodes = service.list("").await?.episodes;
-        episodes.retain(|episode| !episode.key.is_empty());
-        let positions = service.list("positions").await?.episodes;
-        all["episodes"] = json!(episodes);
-        all["positions"] = json!(positions);
-    }
-    Ok(())
-}

@@ -8,27 +8,11 @@ use jam_listener::error::Failure;
 use jam_listener::options::Options;
 use jam_listener::print::output::Output;
 use jam_listener::print::{rows, text};
-use jam_proto::error_code::ErrorCode;
 use jam_proto::playlists::LIKES;
 use jam_proto::wire::v1::radio_client::RadioClient;
 use jam_proto::wire::v1::{MixList, MixesRequest};
-use serde_json::{Value, json};
 
 use crate::common::catalog::{Catalog, is_id};
-
-/// Adds the user's stored mixes and skips to `jam me export`.
-pub(crate) async fn add_to_export(options: &Options, all: &mut Value) -> Result<(), Failure> {
-    match mixes(options, MixesRequest { export: true, ..Default::default() }).await {
-        Ok(list) => {
-            all["mixes"] = json!(list.mixes);
-            all["skips"] = json!(list.skipped);
-            Ok(())
-        }
-        // A node of an earlier release stores none.
-        Err(failure) if failure.code() == ErrorCode::Unimplemented => Ok(()),
-        Err(failure) => Err(failure),
-    }
-}
 
 /// Resolves words to the id that recommendations are based on. If that takes a search, it tells the
 /// user what was found.

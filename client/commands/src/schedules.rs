@@ -189,6 +189,5 @@ mod tests {
         let is_unknown = |code| impact_of(Err(Failure::refused(code, "no"))).failure.is_some();
         assert!(is_unknown(ErrorCode::Timeout));
         assert!(!is_unknown(ErrorCode::Forbidden));
-        assert!(!is_unknown(ErrorCode::Unimplemented));
     }
 }

@@ -76,9 +76,6 @@ impl Run for ClusterArgs {
             ClusterVerb::FeatureLevel { verb } => {
                 level::run(&mut connecting.await?, verb, output).await
             }
-            ClusterVerb::Raise { force } => {
-                level::raise(&mut connecting.await?, force, output).await
-            }
 
             ClusterVerb::Songs { lost } => songs(&mut connecting.await?, lost, output).await,
             ClusterVerb::Snapshot => snapshot(&mut connecting.await?, output).await,

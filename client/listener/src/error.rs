@@ -168,8 +168,8 @@ impl From<BackupError> for Failure {
     }
 }
 
-/// Whether a request got a definite no, such as a guest gets or an older node gives. After any
-/// other failure, what was asked for may well exist.
+/// Whether a request got a definite no, such as a guest gets. After any other failure,
+/// what was asked for may well exist.
 pub fn is_refusal(failure: &Failure) -> bool {
     let code = failure.code();
     code.kind() == ErrorKind::Refused

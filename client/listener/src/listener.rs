@@ -395,7 +395,6 @@ impl Listener {
         wire::ListenerReport {
             room: self.room_code.as_str().to_owned(),
             user: self.user.clone(),
-            // Older nodes refuse any other name.
             device: device_label(self.speaker_name.as_ref().unwrap_or(&status.device)),
             state: state.to_owned(),
             offset_error_ns: clock.map(|view| view.bound_ns),

@@ -89,11 +89,6 @@ impl OrderWindow {
         self.rows.values().find(|row| row.entry == entry.0)
     }
 
-    /// Whether the nodes can undo the removal of a row.
-    pub fn can_restore(&self, row: &OrderRow) -> bool {
-        row.section == LIST || row.section == REQUEST && self.head.can_restore_requests
-    }
-
     /// The origin of an entry that has outlasted its list. Its row looks like a request.
     pub fn leftover(&self, entry: EntryId) -> Option<&PlayedEntry> {
         self.head.played.iter().find(|played| played.entry == entry.0 && !played.requested)
@@ -143,4 +138,9 @@ pub(crate) fn origin(order: Option<&OrderWindow>, room: &Room, entry: &Entry) ->
         Some(title) => format!("from {}", text::clean(title)),
         None => format!("added by {}", text::clean(&entry.added_by)),
     })
+}
+
+/// Whether the nodes can undo the removal of a row.
+pub(crate) fn can_restore(row: &OrderRow) -> bool {
+    row.section == LIST || row.section == REQUEST
 }

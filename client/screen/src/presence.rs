@@ -1,5 +1,5 @@
-//! Tracks who else listens to the room. A node pushes a count and a page of names, and an older
-//! node is polled. Playback does not depend on this.
+//! Tracks who else listens to the room. A node pushes a count and a page of names. Playback
+//! does not depend on this.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,12 +12,9 @@ use jam_proto::wire::v1 as wire;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
-use tonic::Code;
 
 /// The pause before each attempt, so that the first answer includes this listener's own report.
 const PAUSE: Duration = Duration::from_millis(1500);
-/// The additional pause after a poll.
-const POLL_PAUSE: Duration = Duration::from_millis(3500);
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(3);
 /// A node sends a message about every 5 s.
 const SILENCE_TIMEOUT: Duration = Duration::from_secs(12);
@@ -34,12 +31,11 @@ pub(crate) struct Here {
 
 impl From<wire::Here> for Here {
     fn from(wire::Here { devices, people, mut listeners, walls }: wire::Here) -> Self {
-        let unlisted_devices = (devices as usize).saturating_sub(listeners.len());
+        let are_all_listed = devices as usize <= listeners.len();
         listeners.retain(|listener| !walls.contains(&listener.user));
 
-        // An older leader counts only devices.
-        let unlisted = if unlisted_devices == 0 || people == 0 {
-            unlisted_devices
+        let unlisted = if are_all_listed {
+            0
         } else {
             (people as usize).saturating_sub(one_each(&listeners).len())
         };
@@ -70,33 +66,14 @@ pub(crate) fn watch(
     receiver
 }
 
-/// Follows one stream to its end, or polls once. It ignores failures, because the caller tries
-/// again.
+/// Follows one stream to its end. It ignores failures, because the caller tries again.
 async fn follow(node: &NodeClient, room: &RoomCode, here: &watch::Sender<Here>) {
     let request = wire::StatusRequest { room: room.as_str().to_owned() };
     let mut listeners = node.listeners();
-    let mut rooms = node.rooms();
+    let Ok(Ok(stream)) = timeout(ANSWER_TIMEOUT, listeners.watch(request)).await else { return };
 
-    let Ok(opened) = timeout(ANSWER_TIMEOUT, listeners.watch(request.clone())).await else {
-        return;
-    };
-    match opened {
-        Ok(stream) => {
-            let mut stream = stream.into_inner();
-            while let Ok(Ok(Some(message))) = timeout(SILENCE_TIMEOUT, stream.message()).await {
-                here.send_replace(message.into());
-            }
-        }
-        // An older node takes an unknown call for a write, which it denies to a read-only login.
-        Err(status) if matches!(status.code(), Code::Unimplemented | Code::PermissionDenied) => {
-            if let Ok(Ok(reply)) = timeout(ANSWER_TIMEOUT, rooms.status(request)).await {
-                here.send_replace(Here {
-                    listeners: reply.into_inner().listeners,
-                    ..Here::default()
-                });
-            }
-            sleep(POLL_PAUSE).await;
-        }
-        Err(_) => {}
+    let mut stream = stream.into_inner();
+    while let Ok(Ok(Some(message))) = timeout(SILENCE_TIMEOUT, stream.message()).await {
+        here.send_replace(message.into());
     }
 }

@@ -2,6 +2,8 @@
 //! faults on demand.
 
 mod cluster;
+mod order;
+mod playlists;
 mod rooms;
 mod songs;
 
@@ -22,6 +24,8 @@ use tokio::sync::{Notify, watch};
 use tokio_stream::wrappers::TcpListenerStream;
 use tonic::{Code, Response, Status};
 use wire::cluster_server::ClusterServer;
+use wire::order_server::OrderServer;
+use wire::playlists_server::PlaylistsServer;
 use wire::rooms_server::RoomsServer;
 use wire::songs_server::SongsServer;
 
@@ -107,6 +111,8 @@ impl FakeNode {
         let node = Self { state, held, address };
         let server = tonic::transport::Server::builder()
             .add_service(RoomsServer::new(node.clone()))
+            .add_service(OrderServer::new(node.clone()))
+            .add_service(PlaylistsServer::new(node.clone()))
             .add_service(SongsServer::new(node.clone()))
             .add_service(ClusterServer::new(node.clone()))
             .serve_with_incoming(TcpListenerStream::new(listener));
@@ -223,6 +229,10 @@ fn room<'a>(shard: &'a Shard, code: &str) -> Result<&'a Arc<Room>, Status> {
         RoomCode::parse(code).map_err(|error| Status::invalid_argument(error.to_string()))?;
     let room = shard.room(&code);
     room.ok_or_else(|| refusal(Code::NotFound, "room_unknown", "there is no such room"))
+}
+
+fn not_faked() -> Status {
+    Status::unimplemented("not in this fake")
 }
 
 fn no_quorum() -> Status {

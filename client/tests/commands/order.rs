@@ -50,6 +50,7 @@ async fn a_song_is_put_after_another_one() {
 async fn a_queue_is_shuffled_and_repeated() {
     let (node, user, room) = playing(5).await;
     assert_eq!(user.text(&["shuffle"]).await, "shuffled 4 songs");
+    assert_eq!(user.text(&["shuffle", "on"]).await, "shuffled 4 songs");
     let mut titles = node.titles(&room);
     assert_eq!(titles[0], "1.mp3", "it plays on");
     titles.sort();
@@ -145,26 +146,6 @@ async fn results_are_printed_in_the_requested_format() {
     let wrong = user.jam(&["history", "--format", "{titel}"]).await;
     assert_eq!(wrong.code(), 2);
     assert!(wrong.message().contains("there is no field 'titel'"), "{}", wrong.message());
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn a_node_without_orders_lists_its_queue_and_names_the_upgrade() {
-    let (_node, user, _) = playing(3).await;
-    assert_eq!(user.text(&["queue", "--all"]).await, user.text(&["queue"]).await);
-    assert_eq!(user.text(&["shuffle", "on"]).await, "shuffled 2 songs");
-    for line in [
-        "upvote 2",
-        "vote --undo",
-        "clear --undo",
-        "remove --group 2",
-        "shuffle off",
-        "play l4",
-        "remove r2",
-        "move 2 --after l4",
-    ] {
-        let ran = user.jam(&line.split(' ').collect::<Vec<_>>()).await;
-        assert_eq!((ran.code(), &*ran.error()), (1, "level_needed"), "{line}");
-    }
 }
 
 #[tokio::test(flavor = "multi_thread")]

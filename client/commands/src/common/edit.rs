@@ -202,7 +202,7 @@ impl<'a> Editor<'a> {
     /// it current.
     pub(crate) async fn wait_for_copy(&mut self) {
         let copied = async {
-            while let Ok(Some(order)) = read::head(self.options, &mut self.target).await
+            while let Ok(order) = read::head(self.options, &mut self.target).await
                 && show::awaited(&order).is_some()
             {
                 sleep(COPY_POLL_INTERVAL).await;

@@ -12,8 +12,7 @@ use jam_listener::error::{Failure, malformed};
 use jam_listener::net::connection::ClusterConnection;
 use jam_listener::options::Options;
 use jam_listener::songs::order::Plan;
-use jam_proto::error_code::{ErrorCode, ErrorKind};
-use jam_proto::level::FeatureLevel;
+use jam_proto::error_code::ErrorKind;
 use jam_proto::wire::v1::playlists_client::PlaylistsClient;
 use jam_proto::wire::v1::sources_client::SourcesClient;
 use jam_proto::wire::v1::{
@@ -51,7 +50,7 @@ pub(crate) async fn resolve(
 ) -> Result<Hosted, Failure> {
     let mut found = identify(options, cluster, plan).await?;
 
-    if scanning == Scan::First && is_supported(cluster) {
+    if scanning == Scan::First {
         let folders = MusicFolders::find(options);
         let unknown = plan.files.iter().zip(&found).filter(|(_, songs)| songs.is_empty());
         let sources: BTreeSet<String> =
@@ -80,10 +79,6 @@ pub(crate) async fn identify(
     plan: &Plan,
 ) -> Result<Vec<Vec<IdentifiedSong>>, Failure> {
     let mut found = vec![Vec::new(); plan.files.len()];
-    if !is_supported(cluster) {
-        return Ok(found);
-    }
-
     let world = World::real();
     let described: Vec<(usize, LocalFile)> = (0..plan.files.len())
         .filter_map(|index| Some((index, describe(&world, plan, index)?)))
@@ -97,10 +92,7 @@ pub(crate) async fn identify(
         let asking = cluster.ask("whether the library has the files", async |node, _| {
             node.service(PlaylistsClient::new).identify_files(request.clone()).await
         });
-        let files = match asking.await {
-            Err(failure) if failure.code() == ErrorCode::Unimplemented => break,
-            reply => reply?.files,
-        };
+        let files = asking.await?.files;
 
         if files.len() != batch.len() {
             return Err(malformed("the wrong number of files"));
@@ -110,11 +102,6 @@ pub(crate) async fn identify(
         }
     }
     Ok(found)
-}
-
-/// Below this level, some nodes may not know the calls.
-fn is_supported(cluster: &ClusterConnection) -> bool {
-    cluster.status().level >= FeatureLevel::CONTROLS.0
 }
 
 /// Returns `None` if the file can't be read. That is reported later, when the file is added.

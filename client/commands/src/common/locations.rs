@@ -12,7 +12,6 @@ use jam_listener::print::output::Output;
 use jam_listener::print::text;
 use jam_listener::songs::order::Plan;
 use jam_listener::songs::playlist::AUDIO;
-use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::TrackId;
 use jam_proto::library::{ItemId, Selection};
 use jam_proto::wire::v1::library_client::LibraryClient;
@@ -114,8 +113,7 @@ pub(crate) async fn find(
     Ok(locations)
 }
 
-/// Asks for the path and the ticket of each song. With a node of an earlier release, they are all
-/// empty.
+/// Asks for the path and the ticket of each song.
 async fn locate(
     options: &Options,
     cluster: &mut ClusterConnection,
@@ -128,12 +126,7 @@ async fn locate(
         let asking = cluster.ask("the addresses of the songs", async |node, _| {
             node.service(LibraryClient::new).locate(request.clone()).await
         });
-        let songs = match asking.await {
-            Err(failure) if failure.code() == ErrorCode::Unimplemented => {
-                vec![SongLocation::default(); ids.len()]
-            }
-            reply => reply?.songs,
-        };
+        let songs = asking.await?.songs;
 
         if songs.len() != ids.len() {
             return Err(malformed("the wrong number of songs"));

@@ -3,7 +3,7 @@
 use jam_listener::error::{Failure, is_refusal};
 use jam_listener::print::output::Output;
 
-/// Returns what was read, if anything. A refusal is silent, since guests and older nodes lack some
+/// Returns what was read, if anything. A refusal is silent, since guests lack some
 /// features. After any other failure, it warns that the command goes on without `what`.
 pub(crate) fn or_warn<T>(read: Result<T, Failure>, what: &str, output: Output) -> Option<T> {
     if let Err(failure) = &read
@@ -25,12 +25,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_timeout_is_warned_of_and_an_older_node_is_not() {
+    fn a_timeout_is_warned_of_and_a_refusal_is_not() {
         let after = |code| warning(&Failure::refused(code, "why"), "your stations");
         assert_eq!(
             after(ErrorCode::Timeout).as_deref(),
             Some("going on without your stations: why")
         );
-        assert_eq!(after(ErrorCode::Unimplemented), None);
+        assert_eq!(after(ErrorCode::Forbidden), None);
     }
 }

@@ -6,8 +6,6 @@ use jam_listener::error::Failure;
 use jam_listener::options::Options;
 use jam_listener::options::target::Target;
 use jam_listener::print::output::Output;
-use jam_proto::error_code::ErrorCode;
-use jam_proto::level::FeatureLevel;
 use jam_proto::wire::v1::order_client::OrderClient;
 use jam_proto::wire::v1::{EditOrderReply, EditOrderRequest};
 use serde_json::Value;
@@ -76,10 +74,7 @@ impl<'a> OrderEditor<'a> {
                 once::send(self.options, &mut self.target.cluster, "the edit", async |node| {
                     node.service(OrderClient::new).edit(edit.clone()).await
                 });
-            let reply = sending.await.map_err(|failure| match failure.code() {
-                ErrorCode::Unimplemented => needs_upgrade(),
-                _ => failure,
-            })?;
+            let reply = sending.await?;
 
             let Some(preparation) = &reply.preparing else {
                 // Remember the room as the default for later commands.
@@ -100,13 +95,4 @@ impl<'a> OrderEditor<'a> {
 /// Names the song of a reply, or else the row that was edited.
 pub(crate) fn song(reply: &EditOrderReply, row: &str) -> String {
     reply.song.as_ref().map_or_else(|| format!("song {row}"), show::song_name)
-}
-
-/// The error for a cluster whose feature level has no lists.
-pub(crate) fn needs_upgrade() -> Failure {
-    let message = format!(
-        "this needs feature level {}; upgrade every node, and see `jam cluster feature-level`",
-        FeatureLevel::LISTS.0
-    );
-    Failure::refused(ErrorCode::LevelNeeded, message)
 }

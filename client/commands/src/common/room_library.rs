@@ -5,7 +5,6 @@ use jam_listener::options::Options;
 use jam_listener::options::target::Target;
 use jam_listener::print::output::Output;
 use jam_listener::print::{rows, text};
-use jam_proto::level::FeatureLevel;
 use jam_proto::library::Selection;
 use jam_proto::playlists::LIKES;
 use jam_proto::wire::v1::library_client::LibraryClient;
@@ -17,7 +16,6 @@ use serde_json::{Value, json};
 use super::add_items::AddItems;
 use super::catalog::Catalog;
 use super::once::{self, RequestId};
-use super::optional::or_warn;
 use super::order;
 use super::preparation::PreparationBar;
 
@@ -204,23 +202,7 @@ fn queued_notes(reply: &QueueReply) -> Vec<String> {
     notes
 }
 
-/// Warns that a command reaches only the queued songs of a list, as it does below feature level 12.
-pub async fn warn_of_unqueued(target: &mut Target, output: Output) {
-    if target.cluster.status().level != FeatureLevel::LIBRARY.0 {
-        return;
-    }
-
-    let room = or_warn(read(target).await, "a check for songs that are not queued yet", output);
-    for cursor in room.unwrap_or_default().cursors {
-        output.warn(&format!(
-            "this covers only the queued songs of {}; a whole list needs a higher `jam cluster feature-level`",
-            text::clean(&cursor.title)
-        ));
-    }
-}
-
-/// Reads the room's cursors and library settings. It fails at a node of a release without a
-/// library.
+/// Reads the room's cursors and library settings.
 pub async fn read(target: &mut Target) -> Result<RoomLibrary, Failure> {
     let request = ShowRoomRequest { room: target.room.to_string() };
     let asking = target.cluster.ask("the room's status", async |node, _| {

@@ -215,8 +215,7 @@ async fn album_roles(
     let main = catalog.list_filtered(first_in("main"), filter).await?.rows;
     let guest = catalog.list_filtered(first_in("guest"), filter).await?.rows;
 
-    // An older node ignores the role, and gives the same answer twice.
-    if guest.is_empty() || main == guest {
+    if guest.is_empty() {
         Ok(vec![""])
     } else if main.is_empty() {
         Ok(vec!["guest"])

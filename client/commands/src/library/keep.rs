@@ -19,7 +19,6 @@ use jam_listener::songs::prepare::Preparer;
 use jam_listener::songs::upload::upload;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::TrackId;
-use jam_proto::level::FeatureLevel;
 use jam_proto::wire::v1::library_client::LibraryClient;
 use jam_proto::wire::v1::{KeepRequest, Row};
 use jam_world::system;
@@ -30,8 +29,6 @@ use crate::common::progress::{Progress, SongBar};
 
 /// The pause between attempts while a rate limit outlasts the deadline.
 const THROTTLED_PAUSE: Duration = Duration::from_secs(1);
-const LEVEL_PAUSE: Duration = Duration::from_millis(250);
-const LEVEL_ATTEMPTS: usize = 8;
 
 /// What the library can learn from where a file is stored. Both are empty for an earlier upload.
 #[derive(Default)]
@@ -48,7 +45,7 @@ pub(super) async fn add(
     paths: &[PathBuf],
     output: Output,
 ) -> Result<(), Failure> {
-    let mut cluster = connect(options).await?;
+    let mut cluster = options.find().await?;
     cluster.allow_slow_answers();
     let plan = Plan::of(paths)?;
     report_skipped(options, &plan, output);
@@ -120,19 +117,6 @@ async fn find_upload(catalog: &mut Catalog, name: &str) -> Result<String, Failur
         )));
     }
     Ok(row.track)
-}
-
-/// Connects, and waits a moment if the cluster is at the first feature level. A cluster that was
-/// just founded has not raised its level yet, and no cover would be sent to it.
-async fn connect(options: &Options) -> Result<ClusterConnection, Failure> {
-    for _ in 0..LEVEL_ATTEMPTS {
-        let cluster = options.find().await?;
-        if cluster.status().level > FeatureLevel::FIRST.0 {
-            return Ok(cluster);
-        }
-        tokio::time::sleep(LEVEL_PAUSE).await;
-    }
-    options.find().await
 }
 
 /// Uploads the file at `index` of a plan, with its lyrics. Returns its track, and the number of

@@ -190,17 +190,13 @@ fn effects_of_forgetting(source: &SourceStatus) -> String {
     let songs = count(source.items + source.missing, "song");
     let mut lines = vec![format!("Forgetting {name} takes {songs} out of the library.")];
 
-    match &source.used_by {
-        Some(used) if used.entries + used.likes > 0 => lines.push(format!(
+    if let Some(used) = source.used_by.as_ref().filter(|used| used.entries + used.likes > 0) {
+        lines.push(format!(
             "This affects {} in {}, and {}. They keep their titles, and play again when the files return.",
             count(used.entries, "song"),
             count(used.playlists, "playlist"),
             count(used.likes, "like"),
-        )),
-        Some(_) => {}
-        None => lines.push(
-            "Until the cluster is upgraded, playlists and likes lose them for good.".to_owned(),
-        ),
+        ));
     }
 
     let copies = source.copied + source.set_aside;

@@ -6,7 +6,6 @@ use jam_listener::options::Options;
 use jam_listener::options::target::Target;
 use jam_listener::print::output::Output;
 use jam_listener::print::text;
-use jam_proto::error_code::ErrorCode;
 use jam_proto::wire::v1::RegionRule;
 use jam_proto::wire::v1::regions_client::RegionsClient;
 use jam_screen::commands::JobKind;
@@ -99,17 +98,6 @@ pub(crate) async fn run(
             output.remark(&format!("these are the first {} of {total} rules", all.rules.len()))
         }
         _ => {}
-    }
-    Ok(())
-}
-
-/// Adds the account's region to `jam me export`.
-pub(crate) async fn add_to_export(options: &Options, all: &mut Value) -> Result<(), Failure> {
-    let mut cluster = options.find().await?;
-    match library_status::read(options, &mut cluster).await {
-        // A node of an earlier release stores none.
-        Err(failure) if failure.code() == ErrorCode::Unimplemented => {}
-        status => all["region"] = status?.region.into(),
     }
     Ok(())
 }

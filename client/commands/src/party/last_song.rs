@@ -6,7 +6,6 @@ use jam_listener::options::Options;
 use jam_listener::options::target::Target;
 use jam_listener::print::output::Output;
 use jam_listener::print::text;
-use jam_proto::error_code::ErrorCode;
 use jam_proto::wire::v1 as wire;
 use jam_proto::wire::v1::party_client::PartyClient;
 use jam_screen::commands::JobKind;
@@ -49,20 +48,12 @@ impl Run for LastSongArgs {
 /// Reopens requests that an earlier evening has closed, for `jam host`. Returns whether requests
 /// are open; those that were closed this evening stay closed.
 pub async fn begin_evening(options: &Options, target: &mut Target) -> Result<bool, Failure> {
-    match read_recap(options, target).await {
-        Ok(reply) if reply.new_evening => {
-            last_song(options, target, Requests::Open, Output::silent()).await?;
-            Ok(true)
-        }
-        Ok(reply) => Ok(!reply.requests_closed),
-        // Other machines run an earlier release.
-        Err(failure)
-            if matches!(failure.code(), ErrorCode::LevelNeeded | ErrorCode::Unimplemented) =>
-        {
-            Ok(true)
-        }
-        Err(failure) => Err(failure),
+    let recap = read_recap(options, target).await?;
+    if recap.new_evening {
+        last_song(options, target, Requests::Open, Output::silent()).await?;
+        return Ok(true);
     }
+    Ok(!recap.requests_closed)
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]

@@ -64,21 +64,6 @@ impl Run for AppPasswordArgs {
     }
 }
 
-/// Lists the app passwords for `jam me export`.
-pub(super) async fn export(options: &Options) -> Result<Value, Failure> {
-    let all = match list(options).await {
-        // A node of an earlier release has no app passwords, and neither has a user without a
-        // login.
-        Err(failure)
-            if matches!(failure.code(), ErrorCode::Unimplemented | ErrorCode::Forbidden) =>
-        {
-            Vec::new()
-        }
-        listed => listed?,
-    };
-    Ok(all.iter().map(password_json).collect())
-}
-
 /// Creates an app password, and prints it with the server and user that a Subsonic app needs.
 async fn create(options: &Options, name: String) -> Result<(), Failure> {
     let mut cluster = options.find().await?;

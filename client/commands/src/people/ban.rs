@@ -20,8 +20,7 @@ use super::member::{self, MemberArgs};
 use super::requests::RequestsArg;
 use crate::common::run::{Context, Run};
 
-/// The default of `jam invite`. It is used with an older cluster, which does not report how many
-/// uses were left.
+/// The default of `jam invite`. It replaces a link that had no uses left.
 const USES_DEFAULT: u32 = 100;
 /// The shortest lifetime of the new link, which leaves time to pass it on.
 const LIFETIME_SECS_MIN: i64 = 3600;
@@ -103,7 +102,7 @@ async fn replace_link(
     invites::make_with(options, &purpose, lifetime, uses, kind, |_| object, &heading).await
 }
 
-/// Whether the ban has closed all guest links. An older cluster closes only the person's own link.
+/// Whether the ban has closed all guest links, and not only the person's own.
 fn has_ended_guest_links(reply: &SubmitReply) -> bool {
     reply
         .closed_link

@@ -128,10 +128,6 @@ async fn register_guest(
 
     match registered.await {
         Err(failure) if failure.code() == ErrorCode::LoggedOut => Ok(None),
-        Err(failure) if failure.code() == ErrorCode::Unauthenticated => {
-            let why = "this guest login can't become an account, which needs feature level 10; upgrade all nodes, or run `jam logout` first, which gives up your rooms";
-            Err(Failure::refused(failure.code(), why.to_owned()))
-        }
         registered => registered.map(Some),
     }
 }

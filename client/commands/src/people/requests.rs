@@ -10,7 +10,7 @@ use jam_proto::wire::v1::{OrderPage, OrderRow};
 
 use super::member::{ID_CHARS_MIN, MemberChanged};
 use crate::common::order::read;
-use crate::common::order_editor::{OrderEditor, needs_upgrade};
+use crate::common::order_editor::OrderEditor;
 
 /// What becomes of the requests of somebody who is put out of a room.
 #[derive(Args, Debug, Default)]
@@ -44,7 +44,6 @@ async fn remove_requests(options: &Options, room: &str, person: &Author) -> Resu
     let mut editor = OrderEditor::open(options, Some(room), Output::silent()).await?;
     let has_all_requests = |order: &OrderPage| order.rows.len() >= order.requests as usize;
     let order = read::until(options, &mut editor.target, has_all_requests).await?;
-    let order = order.ok_or_else(needs_upgrade)?;
 
     // The last one is the least likely to have played by the time the node gets the edit.
     let mut requests = order.rows.iter().take(order.requests as usize);

@@ -47,8 +47,7 @@ impl Service<'_> {
         room: Option<&str>,
         evening: bool,
     ) -> Result<(), Failure> {
-        let mut target = Target::find(self.options, room).await?;
-        let room = target.room.to_string();
+        let room = Target::find(self.options, room).await?.room.to_string();
         let request = wire::CreatePlaylistRequest { name, room, evening, ..Default::default() };
         let (list, left_out) = self.create_counted(request).await?;
 
@@ -59,9 +58,6 @@ impl Service<'_> {
         if left_out > 0 {
             let songs = text::count(left_out as usize, "song");
             self.output.warn(&format!("left out {songs}: a saved queue has up to {BATCH_MAX}, and only those that you may see"));
-        }
-        if !evening {
-            room_library::warn_of_unqueued(&mut target, self.output).await;
         }
         Ok(())
     }

@@ -118,10 +118,7 @@ impl Service<'_> {
             return Ok(BTreeSet::new());
         }
 
-        let deleted = match self.deleted(Page::default()).await {
-            Err(failure) if failure.code() == ErrorCode::Unimplemented => Vec::new(),
-            reply => reply?,
-        };
+        let deleted = self.deleted(Page::default()).await?;
         let titles = deleted.iter().map(|list| deleted_row(list).title);
         Ok(titles.filter(|title| names.contains(title)).collect())
     }

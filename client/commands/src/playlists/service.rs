@@ -193,7 +193,7 @@ impl<'a> Service<'a> {
         Ok(changed)
     }
 
-    /// What a playlist knows about each of these songs. A node of an earlier release knows nothing.
+    /// What a playlist knows about each of these songs.
     pub async fn compare(
         &mut self,
         playlist: &str,
@@ -206,10 +206,7 @@ impl<'a> Service<'a> {
                 ids: ids.to_vec(),
                 user: self.user.clone(),
             };
-            let songs = match self.ask(async |mut node| node.compare(request.clone()).await).await {
-                Err(failure) if failure.code() == ErrorCode::Unimplemented => break,
-                reply => reply?.songs,
-            };
+            let songs = self.ask(async |mut node| node.compare(request.clone()).await).await?.songs;
 
             if songs.len() != ids.len() {
                 return Err(malformed("the wrong number of songs"));

@@ -123,32 +123,6 @@ impl Service<'_> {
     }
 }
 
-/// Adds playlists, likes and follows to the object of `jam me export`.
-pub(crate) async fn add_to_export(options: &Options, all: &mut Value) -> Result<(), Failure> {
-    let mut service = Service::open(options, Output::silent()).await?;
-    let whole = Page::default();
-    let lists = match service.own_playlists().await {
-        // A node of an earlier release stores none.
-        Err(failure) if failure.code() == ErrorCode::Unimplemented => return Ok(()),
-        lists => lists?,
-    };
-
-    let mut exported = Vec::new();
-    for list in lists.iter().filter(|list| !list.role.is_empty()) {
-        let (list, entries) = service.entries(&row_of(list).id, whole).await?;
-        let mut object = playlist_json(&list);
-        object["entries"] = entries.iter().map(entry_json).collect();
-        exported.push(object);
-    }
-    all["playlists"] = exported.into();
-
-    let likes = service.likes(&["song", "album"], whole).await?;
-    all["likes"] = json!(likes);
-    let follows = service.likes(&["artist", "playlist", "person"], whole).await?;
-    all["follows"] = json!(follows);
-    Ok(())
-}
-
 /// One object with the fields of the playlist and those of its row.
 pub(super) fn playlist_json(list: &Playlist) -> Value {
     flattened(json!(list), "row")

@@ -4,7 +4,6 @@ use jam_listener::error::Failure;
 use jam_listener::net::connection::{NodeClient, Signed};
 use jam_listener::print::{dates, rows, text};
 use jam_proto::error_code::ErrorCode;
-use jam_proto::level::FeatureLevel;
 use jam_proto::playlists::trash::KEEP_DAYS;
 use jam_proto::wire::v1::trash_client::TrashClient;
 use jam_proto::wire::v1::{self as wire, DeletedPlaylist, Playlist, Row};
@@ -44,11 +43,6 @@ impl Service<'_> {
             let id = text::clean(&row.id);
             self.output.remark(&format!(
                 "`jam playlist restore {id}` brings it back within {KEEP_DAYS} days"
-            ));
-        } else if self.catalog.cluster.status().level < FeatureLevel::TRASH.0 {
-            let needed = FeatureLevel::TRASH;
-            self.output.warn(&format!(
-                "this can't be undone: deleted playlists are kept only from feature level {needed} on"
             ));
         }
         Ok(())

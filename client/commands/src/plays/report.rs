@@ -86,11 +86,6 @@ async fn report_plays(options: &Options, args: PlaysArgs) -> Result<(), Failure>
     let wire::PlayReport { mut lines, shares, months, counted } = cluster
         .ask("the report", async |node, _| node.plays().report(request.clone()).await)
         .await?;
-    if args.royalties.is_given() && counted.is_none() {
-        let message =
-            "this node is too old for --daily-cap, --per-listener and --shares; upgrade it";
-        return Err(Failure::refused(ErrorCode::Unimplemented, message));
-    }
 
     if args.csv {
         output.remark(&period.to_string());

@@ -71,10 +71,8 @@ pub(super) async fn opml(options: &Options) -> Result<(), Failure> {
 async fn ask_cluster(options: &Options) -> Result<FromCluster, Failure> {
     let quiet = Options { quiet: true, ..options.clone() };
     let mut service = Service::open(&quiet, Output::silent(), Vec::new()).await?;
-    if service.has_subscriptions() {
-        let request = ListSubscriptionsRequest { with_urls: true, ..Default::default() };
-        service.remote = remote::list(&mut service, request).await?;
-    }
+    let request = ListSubscriptionsRequest { with_urls: true, ..Default::default() };
+    service.remote = remote::list(&mut service, request).await?;
 
     let advice = elsewhere::advice_for_all(&mut service, "export").await?;
     Ok(FromCluster { id: service.cluster_id(), subscriptions: service.remote, advice })

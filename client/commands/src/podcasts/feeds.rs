@@ -91,10 +91,6 @@ async fn subscribe_to(
         return refresh_one(service, key, latest, Chosen::ByName).await;
     }
 
-    if !service.has_subscriptions() {
-        return subscribe_here(service, url, latest, keys).await;
-    }
-
     match remote::subscribe(service, &url, latest, String::new()).await {
         Ok(kept) => {
             moving::mirror(service, &kept, &url).await?;
@@ -126,7 +122,7 @@ async fn subscribe_here(
     }
 
     let allowed = service.allowed.clone();
-    let refused_unix = if service.has_subscriptions() { moving::now_unix() } else { 0 };
+    let refused_unix = moving::now_unix();
     let mut show = Subscription { url, allowed, latest, refused_unix, ..Subscription::default() };
     let feed = read_feed(&mut show, &[]).boxed_local().await?.unwrap_or_default();
     // The URL may have redirected to that of an existing subscription.

@@ -30,10 +30,6 @@ pub(super) enum Offer {
 /// Offers this machine's subscriptions to the cluster, and sets `service.remote`. Without a quorum
 /// it does nothing, so that commands which only read still work.
 pub(super) async fn synchronize(service: &mut Service<'_>, offer: Offer) -> Result<(), Failure> {
-    if !service.has_subscriptions() {
-        return Ok(());
-    }
-
     // The files are read first, so that none is newer than the list and counts as unsubscribed.
     // A damaged one must not hold up the others. A refresh reports it.
     let keys = service.store.keys()?;

@@ -22,9 +22,7 @@ pub(super) async fn remove(service: &mut Service<'_>, name: &str) -> Result<(), 
     let mut removed = 0;
     if service.store.keys()?.contains(key) {
         let _lock = service.store.lock(key, service.output).await?;
-        if service.has_subscriptions() {
-            removed = remote::unsubscribe(service, key).await?;
-        }
+        removed = remote::unsubscribe(service, key).await?;
         service.store.remove(key)?;
     } else if let Some(show) = index.shows.iter().find(|show| show.id == id)
         && let Some(advice) = elsewhere::how_to_unsubscribe(show)

@@ -11,7 +11,6 @@ use jam_listener::print::output::Output;
 use jam_listener::print::text;
 use jam_podcasts::subscription::Subscription;
 use jam_proto::error_code::ErrorCode;
-use jam_proto::level::FeatureLevel;
 use jam_proto::library::Selection;
 use jam_proto::time::Flicks;
 use jam_proto::wire::v1::podcasts_client::PodcastsClient;
@@ -75,11 +74,6 @@ impl<'a> Service<'a> {
             remote: Vec::new(),
             failures: Vec::new(),
         })
-    }
-
-    /// Whether the cluster can keep subscriptions.
-    pub fn has_subscriptions(&self) -> bool {
-        self.cluster.status().level >= FeatureLevel::SUBSCRIPTIONS.0
     }
 
     /// In hex, as subscriptions store it.

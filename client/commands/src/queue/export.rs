@@ -17,7 +17,6 @@ use serde_json::Value;
 
 use crate::common::locations::{self, Song};
 use crate::common::order::read;
-use crate::common::room_library;
 use crate::common::run::{Context, Run};
 use crate::common::view::{View, entry_json};
 
@@ -58,14 +57,8 @@ async fn export(options: &Options, room: &RoomArg, output: Output) -> Result<(),
     let mut target = Target::find(options, room.word()).await?;
     let view = View::of(&mut target).await?;
     let entries = view.room.queue_at(view.settled());
-    // A cluster without lists has only its queue.
-    let all = match read::until(options, &mut target, |_| false).await? {
-        Some(order) => order_records(&order, &entries),
-        None => {
-            room_library::warn_of_unqueued(&mut target, output).await;
-            entries.iter().map(|entry| Some(queued_record(entry, None))).collect()
-        }
-    };
+    let order = read::until(options, &mut target, |_| false).await?;
+    let all = order_records(&order, &entries);
     let hidden = all.iter().filter(|record| record.is_none()).count();
     let records: Vec<Record> = all.into_iter().flatten().collect();
 

@@ -40,7 +40,7 @@ impl Run for HistoryArgs {
 
         let mut listing = Listing::open(options, &self.look, self.format.as_ref(), output).await?;
         // Without the order's details, the history is still worth showing.
-        let order = read::with_played(options, &mut listing.target).await.unwrap_or_default();
+        let order = read::with_played(options, &mut listing.target).await.ok();
         listing.order =
             order.map(|order| OrderPage { played: order.played, ..OrderPage::default() });
 

@@ -70,7 +70,7 @@ async fn queue(options: &Options, args: &QueueArgs, output: Output) -> Result<()
     // Without an order, only the cursors show which lists feed the queue.
     let is_table = !output.is_json() && args.format.is_none();
     if is_table && (listing.order.is_none() || options.verbose) {
-        // The queue is worth showing without them, and a node without a library has none.
+        // The queue is worth showing without them.
         let cursors = room_library::read(&mut listing.target).await.unwrap_or_default().cursors;
         for cursor in &cursors {
             output.line(room_library::cursor_text(cursor));
@@ -83,11 +83,7 @@ async fn queue(options: &Options, args: &QueueArgs, output: Output) -> Result<()
 async fn all(options: &Options, args: &QueueArgs, output: Output) -> Result<(), Failure> {
     let mut listing = Listing::open(options, &args.look, args.format.as_ref(), output).await?;
     listing.remark_on_live_sound();
-    let Some(order) = read::until(options, &mut listing.target, |_| false).await? else {
-        listing.show_queue();
-        room_library::warn_of_unqueued(&mut listing.target, output).await;
-        return Ok(());
-    };
+    let order = read::until(options, &mut listing.target, |_| false).await?;
 
     let printer = OrderPrinter::new(&listing.view, &order);
     let rows = order.current.iter().chain(&order.rows);

@@ -17,7 +17,7 @@ use serde_json::json;
 use super::titles::{self, row_or_title};
 use crate::common::edit::{Edit, Editor, song_of};
 use crate::common::order::{read, show};
-use crate::common::order_editor::{OrderEditor, needs_upgrade, song};
+use crate::common::order_editor::{OrderEditor, song};
 use crate::common::run::{Context, Run};
 use crate::common::view::View;
 
@@ -132,14 +132,12 @@ async fn move_row(mut editor: OrderEditor<'_>, args: MoveRow) -> Result<(), Fail
     let order = read::until(editor.options, &mut editor.target, is_enough).await?;
 
     // If the queue is all that will play, the move is an edit of the queue alone.
-    let is_only_queue =
-        order.as_ref().is_none_or(|order| order.list.is_none() && read::is_all_queued(order));
+    let is_only_queue = order.list.is_none() && read::is_all_queued(&order);
     if is_only_queue && let Some(entries) = as_entries(&args) {
         let mut editor = Editor::of(editor.options, editor.target, editor.output);
         return move_entry(&mut editor, &entries).await;
     }
 
-    let order = order.ok_or_else(needs_upgrade)?;
     let before = successor(&order, &args)?.unwrap_or_default();
     let request_id = editor.request_id(&args)?;
     let outcome = editor.send("move", &args.row, before, request_id.text.clone()).await;

@@ -14,7 +14,6 @@ use serde_json::json;
 use crate::common::edit::{Edit, Editor};
 use crate::common::order::read;
 use crate::common::order_editor::OrderEditor;
-use crate::common::room_library::warn_of_unqueued;
 use crate::common::run::{Context, Run};
 use crate::common::view::View;
 
@@ -64,9 +63,7 @@ impl Run for ShuffleArgs {
 /// Turns shuffling on or off. Without a mode, it shuffles the songs again.
 async fn shuffle(mut editor: OrderEditor<'_>, is_on: Option<bool>) -> Result<(), Failure> {
     let list = match is_on {
-        Some(_) => {
-            read::head(editor.options, &mut editor.target).await?.and_then(|order| order.list)
-        }
+        Some(_) => read::head(editor.options, &mut editor.target).await?.list,
         None => None,
     };
 
@@ -119,7 +116,6 @@ async fn reshuffle(editor: &mut Editor<'_>) -> Result<(), Failure> {
     }
 
     editor.show(&settled, done);
-    warn_of_unqueued(&mut editor.target, editor.output).await;
     Ok(())
 }
 

@@ -9,7 +9,6 @@ use jam_proto::wire::v1::{OrderPage, OrderRow};
 
 use crate::common::catalog::PAGE_ROWS;
 use crate::common::order::read;
-use crate::common::view::View;
 
 /// How many candidates the error for an ambiguous title lists.
 const CANDIDATES_MAX: usize = 5;
@@ -129,20 +128,8 @@ async fn songs(options: &Options, target: &mut Target, title: &str) -> Result<Ve
         order.rows.len() >= order.requests as usize
             && !matches!(choose(&last_page, title, options.may_guess()), Ok(None))
     };
-    if let Some(order) = read::until(options, target, is_enough).await? {
-        return Ok(songs_of(&order, 0));
-    }
-
-    // A cluster without lists has only its queue.
-    let view = View::of(target).await?;
-    let queue = view.room.queue_at(view.settled());
-    let songs = queue.iter().map(|entry| Song {
-        id: entry.id.to_string(),
-        title: entry.title.clone(),
-        artist: entry.artist.clone(),
-        section: Section::Queued,
-    });
-    Ok(songs.collect())
+    let order = read::until(options, target, is_enough).await?;
+    Ok(songs_of(&order, 0))
 }
 
 /// The current song, and the waiting ones from this index on.

@@ -104,16 +104,13 @@ async fn remark_on_live_sound(target: &mut Target, output: Output) {
 /// `jam radio stop`. It leaves a list and the requests alone.
 async fn stop(options: &Options, target: &mut Target, output: Output) -> Result<(), Failure> {
     let RoomLibrary { mut cursors, autoplay, .. } = room_library::read(target).await?;
-    // A radio is the last cursor. Only the order distinguishes it from a playlist with such a
-    // title.
+    // A radio is the last cursor. Only the order distinguishes it from a playlist.
     let head = order::read::head(options, target).await?;
-    let may_have_radio = head.is_none_or(|head| !head.radio.is_empty());
-    let is_radio = |cursor: &RoomCursor| {
-        cursor.background && cursor.id.is_empty() && cursor.title.ends_with(" radio")
-    };
+    let is_radio =
+        |cursor: &RoomCursor| !head.radio.is_empty() && cursor.background && cursor.id.is_empty();
 
     match cursors.pop() {
-        Some(radio) if may_have_radio && is_radio(&radio) => {
+        Some(radio) if is_radio(&radio) => {
             let request = ChangeRoomRequest { stop_cursor: radio.cursor, ..Default::default() };
             room_library::change(options, target, request).await?;
             output.show(|| json!(radio), || format!("stopped {}", text::clean(&radio.title)));

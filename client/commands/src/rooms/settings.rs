@@ -14,7 +14,6 @@ use jam_listener::print::{colour, text};
 use jam_proto::author::Author;
 use jam_proto::command::Command;
 use jam_proto::crossfade::must_upgrade;
-use jam_proto::error_code::ErrorCode;
 use jam_proto::rules::{Role, Setting, Switch};
 use jam_proto::wire::v1::{Listener, StatusReply};
 use jam_screen::commands::JobKind;
@@ -26,9 +25,6 @@ use crate::common::room_library;
 use crate::common::run::{Context, Run};
 use crate::common::values::room_and_two;
 use crate::common::view::View;
-
-/// How released nodes refuse a setting that they do not know. It has no error code of its own.
-const UNKNOWN_SETTING: &str = "there is no such setting";
 
 /// A setting that belongs to the room's use of the library, and is therefore not a [`Setting`].
 struct LibrarySetting {
@@ -92,22 +88,7 @@ impl Run for RoomSettingsArgs {
 async fn configure(editor: &mut Editor<'_>, setting: Setting) -> Result<(), Failure> {
     let done = text::configured(setting);
     let edit = |_: &View| Edit::new(Command::Configure(setting), &done);
-    let outcome = editor.edit(&done, &done, edit).await;
-    outcome.map_err(|failure| explain_old_node(failure, setting))
-}
-
-/// This program knows the setting, so a node that does not is older.
-fn explain_old_node(failure: Failure, setting: Setting) -> Failure {
-    if failure.code() != ErrorCode::Invalid || !failure.to_string().contains(UNKNOWN_SETTING) {
-        return failure;
-    }
-
-    let name = setting.name();
-    let message = format!(
-        "the cluster does not know `{name}` yet: a node runs an older Jam; upgrade all nodes and, \
-         if the level is held, run `jam cluster feature-level raise`"
-    );
-    Failure::refused(ErrorCode::LevelNeeded, message)
+    editor.edit(&done, &done, edit).await
 }
 
 /// Prints the room's settings, members and bans.
@@ -257,22 +238,6 @@ mod tests {
 
     fn listener(user: &str, level: FeatureLevel, state: &str) -> Listener {
         Listener { user: user.into(), level: level.0, state: state.into(), ..Listener::default() }
-    }
-
-    #[test]
-    fn a_setting_that_an_old_node_lacks_is_named() {
-        let explain = |message: &str| {
-            let refusal = Failure::refused(ErrorCode::Invalid, message);
-            explain_old_node(refusal, Setting::Crossfade(Some(4)))
-        };
-
-        let failure = explain("there is no such setting; `jam room` lists them");
-        assert_eq!(failure.code(), ErrorCode::LevelNeeded);
-        let message = failure.to_string();
-        assert!(message.contains("`crossfade`"), "{message}");
-        assert!(message.contains("upgrade all nodes"), "{message}");
-
-        assert_eq!(explain("the room is missing").to_string(), "the room is missing");
     }
 
     #[test]

@@ -196,7 +196,6 @@ impl Editor<'_> {
 
     /// Saves a new or changed time, and prints it.
     async fn save(&mut self, time: wire::WeeklyTime) -> Result<(), Failure> {
-        let is_once = time.once;
         let reply = self.send(Change::Save(time)).await?;
         let schedule = reply.schedule.unwrap_or_default();
         let saved = schedule.times.iter().find(|time| time.id == reply.id).cloned();
@@ -205,12 +204,6 @@ impl Editor<'_> {
         self.output.show(|| json!(saved), || show::time(&saved, &schedule));
         for warning in show::warnings(&saved, &schedule) {
             self.output.warn(&warning);
-        }
-
-        // A node of an earlier release ignores the field.
-        if is_once && !saved.once && !schedule.times.is_empty() {
-            self.output
-                .warn("this time repeats every week, because the node is too old for --once");
         }
 
         // The default room may not be the one that the user has in mind. The time is saved already,

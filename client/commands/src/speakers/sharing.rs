@@ -9,7 +9,6 @@ use jam_listener::net::invite_link::InviteLink;
 use jam_listener::options::Options;
 use jam_listener::print::text;
 use jam_proto::error_code::ErrorCode;
-use jam_proto::level::FeatureLevel;
 use jam_proto::wire::v1::{self as wire, HouseSpeaker, SpeakerList};
 use serde_json::json;
 
@@ -31,7 +30,7 @@ pub(super) async fn share(
 ) -> Result<(), Failure> {
     let withdraw = change == Share::Withdraw;
     let mut cluster = list::connect(options).await?;
-    let mut list = read(&mut cluster).await?;
+    let mut list = list::read(&mut cluster).await?;
     let speaker = named(&list, name)?.clone();
 
     if accounts.iter().any(|account| account.trim().is_empty()) {
@@ -72,7 +71,7 @@ pub(super) async fn invite(options: &Options, name: &str, link: &str) -> Result<
     let invite = hex::encode(link.secret.id().0);
 
     let mut cluster = list::connect(options).await?;
-    let list = read(&mut cluster).await?;
+    let list = list::read(&mut cluster).await?;
     let speaker = find_own(&list, name)?;
     let object = json!({"id": speaker.id, "name": speaker.name, "invite": invite});
     let request =
@@ -89,7 +88,7 @@ pub(super) async fn invite(options: &Options, name: &str, link: &str) -> Result<
 /// Stops one of the user's own speakers if somebody has borrowed it.
 pub(super) async fn take_back(options: &Options, name: &str) -> Result<(), Failure> {
     let mut cluster = list::connect(options).await?;
-    let list = read(&mut cluster).await?;
+    let list = list::read(&mut cluster).await?;
     let speaker = find_own(&list, name)?;
 
     let name = text::clean(&speaker.name);
@@ -125,21 +124,6 @@ pub(super) fn confirm_takeover(options: &Options, speaker: &HouseSpeaker) -> Res
     }
 }
 
-/// Reads the speakers. It fails below the feature level for sharing, since an empty list would not
-/// explain why no speaker can be shared.
-async fn read(cluster: &mut ClusterConnection) -> Result<SpeakerList, Failure> {
-    let list = list::read(cluster).await?;
-    let in_force = cluster.status().level;
-    if list.house.is_empty() && in_force < FeatureLevel::HOUSE.0 {
-        let why = format!(
-            "sharing speakers needs feature level {}, and level {in_force} is in force; upgrade every machine and, if the level is held, run `jam cluster feature-level raise`",
-            FeatureLevel::HOUSE
-        );
-        return Err(Failure::refused(ErrorCode::LevelNeeded, why));
-    }
-    Ok(list)
-}
-
 async fn send(
     cluster: &mut ClusterConnection,
     request: wire::ShareSpeakerRequest,
@@ -158,7 +142,7 @@ fn named<'a>(list: &'a SpeakerList, word: &str) -> Result<&'a HouseSpeaker, Fail
         .iter()
         .filter(|speaker| speaker.id == folded || speaker.name.to_lowercase() == folded);
     fitting.max_by_key(|speaker| speaker.is_own).ok_or_else(|| {
-        let why = "is no speaker that can be shared; only `jam host`, `jam listen --headless` and `jam bridge` can, and one that has run since before the upgrade needs a restart";
+        let why = "is no speaker that can be shared; only `jam host`, `jam listen --headless` and `jam bridge` can";
         Failure::refused(ErrorCode::Invalid, format!("'{}' {why}", text::clean(word)))
     })
 }

@@ -24,7 +24,7 @@ use tokio::time::{sleep, timeout};
 pub(super) const FULL_VOLUME: u8 = 100;
 /// Full volume, and not muted.
 const DEFAULT_LEVEL: Level = Level { volume: FULL_VOLUME, is_muted: false };
-/// The cluster refuses house speakers until its upgrade is complete.
+/// The pause after the cluster has refused the house speaker, as it does at a limit.
 const REFUSED_PAUSE: Duration = Duration::from_secs(60);
 const DETACH_TIMEOUT: Duration = Duration::from_secs(1);
 /// An alarm can begin without a change of the list's revision, so it is polled.

@@ -120,13 +120,6 @@ pub enum ClusterVerb {
         #[command(subcommand)]
         verb: Option<LevelVerb>,
     },
-    /// The same as `jam cluster feature-level raise`
-    #[command(hide = true, after_help = "Example:\n  jam cluster raise")]
-    Raise {
-        /// Don't wait for nodes that are down; upgrade them before you start them again
-        #[arg(long)]
-        force: bool,
-    },
     /// List the songs whose files the nodes have lost, or mark one as lost
     #[command(after_help = "Examples:\n  jam cluster songs\n  jam cluster songs --lost 9f2c…")]
     Songs {

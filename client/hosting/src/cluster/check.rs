@@ -61,7 +61,6 @@ enum Kind {
     CertificateExpires,
     ClockOff,
     WallClockOff,
-    LegacyMode,
     BuildsDiffer,
     LevelHeld,
     SourceUnwatched,
@@ -152,7 +151,6 @@ fn diagnose(survey: &Survey) -> Vec<Finding> {
         }
         if let Some(report) = member.report {
             check_storage(report, &mut found);
-            check_legacy_mode(report, &mut found);
             check_time(survey, report, &mut found);
             for Overdue { what, advice, .. } in Overdue::in_report(report) {
                 found.add(Kind::BackupOld, what, advice);
@@ -188,17 +186,6 @@ fn check_watching(source: &SourceStatus, found: &mut Findings) {
     if let Some((cause, remedy)) = problem.rsplit_once("; ") {
         let what = format!("does not fully watch {}: {cause}.", text::clean(&source.name));
         found.add(Kind::SourceUnwatched, what, format!("To have them sooner, {remedy}."));
-    }
-}
-
-fn check_legacy_mode(report: &NodeReport, found: &mut Findings) {
-    if report.is_legacy {
-        found.add(
-            Kind::LegacyMode,
-            "runs in legacy mode: anyone with the client token can act as a node, so accounts are disabled.",
-            "Restart each node with --peer-token-file FILE --peer-token-optional --insecure-listen, then again without \
-             --peer-token-optional.",
-        );
     }
 }
 

@@ -2,9 +2,8 @@
 
 use jam_listener::net::connection::ClusterConnection;
 use jam_listener::print::text;
-use jam_proto::level::FeatureLevel;
 
-use super::survey::{FOUNDER, Member, Survey};
+use super::survey::{FOUNDER, Survey};
 
 /// `None` if the other machines can do all that the founder did. A cluster that was set up with
 /// `--peers` has no founder in that sense.
@@ -17,22 +16,8 @@ pub(super) async fn removal_warning(cluster: &mut ClusterConnection) -> Option<S
 }
 
 fn warning(survey: &Survey) -> Option<String> {
-    let needed = FeatureLevel::MACHINES.0;
     let mut others = survey.members();
     others.retain(|member| member.node.place != FOUNDER);
-
-    // A founder that is down holds the level, which rises by itself once it is removed.
-    let holds_level = |member: &Member| match member.report {
-        Some(report) => report.level_allowed < needed,
-        None => !member.is_away() && !member.is_edge(),
-    };
-    let stays_low = survey.status.is_level_held || others.iter().any(holds_level);
-    if survey.status.level < needed && stays_low {
-        return Some(format!(
-            "this machine founded the cluster. Without it, no machine can join until the feature level is {needed}. For that, \
-             upgrade and start all other machines, and run `jam cluster feature-level raise`"
-        ));
-    }
 
     let absent = others.iter().filter(|member| !member.answers());
     let unprotected = absent.filter_map(|member| member.machine).filter(|it| it.needs_founder);

@@ -10,7 +10,6 @@ use jam_listener::print::output::Output;
 use jam_listener::print::text;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::RoomCode;
-use jam_proto::level::FeatureLevel;
 use jam_proto::wire::v1::{FreeAccount, InviteMachineRequest};
 use serde_json::json;
 
@@ -43,10 +42,7 @@ pub(crate) async fn run(
         .ask("the join token", async |node, _| node.machines().invite(request).await)
         .await?;
 
-    // Below this level, the joining machine may be too old to read the room.
-    let is_understood = cluster.status().level >= FeatureLevel::HOUSEHOLD.0;
-    let founder_room = if is_understood { RoomCode::parse(&reply.room).ok() } else { None };
-    let room = typed_room.or(founder_room);
+    let room = typed_room.or_else(|| RoomCode::parse(&reply.room).ok());
     let mut token = text::clean(&reply.token);
     if let Some(room) = &room {
         token = party::append(&token, room.as_str());

@@ -35,7 +35,7 @@ async fn hold(cluster: &mut ClusterConnection, output: Output) -> Result<(), Fai
     Ok(())
 }
 
-pub(super) async fn raise(
+async fn raise(
     cluster: &mut ClusterConnection,
     force: bool,
     output: Output,

@@ -45,15 +45,6 @@ pub(super) async fn add(
     });
     let reply = asked.await?;
 
-    if is_edge && !jam_proto::place::is_edge(reply.id) {
-        return Err(Failure::refused(
-            ErrorCode::LevelNeeded,
-            format!(
-                "the nodes are too old for edges, and reserved node {node} for a voter; run `jam cluster remove {node}`, and upgrade them"
-            ),
-        ));
-    }
-
     let (role, then) = if is_edge {
         (" --edge", "serves clients once it has the log")
     } else {
@@ -160,7 +151,7 @@ async fn resolve(cluster: &mut ClusterConnection, machine: &str) -> Result<u64, 
         return Ok(node);
     }
     let Some(failover) = Survey::failover(cluster).await? else {
-        let why = "only operators of an upgraded cluster can name a machine; give its node id";
+        let why = "only operators can name a machine, and only while the cluster serves; give its node id";
         return Err(Failure::refused(ErrorCode::Forbidden, why));
     };
 

@@ -6,7 +6,6 @@
 use jam_listener::error::Failure;
 use jam_listener::options::Options;
 use jam_listener::print::text;
-use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::{PersonId, RoomCode};
 use jam_proto::wire::v1::{FreeAccount, InviteMachineReply, InviteMachineRequest};
 
@@ -42,11 +41,7 @@ pub(crate) async fn find(
         return Ok(named_in_token);
     }
 
-    match describe(admin).await {
-        // The founder was removed, and the feature level is too low to replace it.
-        Err(failure) if failure.code() == ErrorCode::Invalid => Ok(None),
-        reply => Ok(RoomCode::parse(&reply?.room).ok()),
-    }
+    Ok(RoomCode::parse(&describe(admin).await?.room).ok())
 }
 
 /// Asks for the party's room and its free accounts. The reply's token expires unused.

@@ -160,7 +160,8 @@ fn status_json(survey: &Survey) -> Value {
     object
 }
 
-/// Nodes report an edge as a learner, because older clients count every other role as a voter.
+/// Nodes report an edge as a learner, because `jam` of earlier releases counts every other role
+/// as a voter.
 fn role(node: &NodeStatus) -> &str {
     if jam_proto::place::is_edge(node.id) { "edge" } else { &node.role }
 }

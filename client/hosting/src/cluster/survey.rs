@@ -26,7 +26,7 @@ pub(super) struct Survey {
     pub waiting: Vec<u64>,
     /// The ids of members that were set up by `--found` or `--join`.
     pub managed: Vec<u64>,
-    /// `None` if the node is too old to report this, or the user may not see it.
+    /// `None` if the user may not see it, or the feature level is too low for the node to serve.
     pub failover: Option<ShowFailoverReply>,
     /// The library's sources, which only `jam cluster check` asks for.
     pub sources: Vec<SourceStatus>,
@@ -37,7 +37,7 @@ pub(super) struct Survey {
 pub(super) struct Member<'a> {
     pub node: &'a NodeStatus,
     pub machine: Option<&'a MachineStatus>,
-    /// `None` for a node that is down or runs an older build.
+    /// `None` for a node that is down or has not answered.
     pub report: Option<&'a NodeReport>,
     /// Committed entries that it has not applied.
     pub lag: Option<u64>,
@@ -115,7 +115,7 @@ impl Survey {
     /// Whether [`Self::take`] failed only because the details are withheld, so that
     /// [`Self::of_status`] is still valid.
     pub fn is_withheld(failure: &Failure) -> bool {
-        matches!(failure.code(), ErrorCode::Forbidden | ErrorCode::Unimplemented)
+        matches!(failure.code(), ErrorCode::Forbidden | ErrorCode::LevelNeeded)
     }
 
     /// All members, sorted by their `--id`.
@@ -184,21 +184,9 @@ impl Survey {
     /// The deliberate hold on the feature level, if there is one.
     pub fn level_hold(&self) -> Option<LevelHold> {
         let level = self.status.level;
-        if self.status.is_level_held {
-            return Some(LevelHold {
-                what: format!("An operator holds the feature level at {level}."),
-                advice: "Run `jam cluster feature-level raise` once you no longer need to roll back.",
-            });
-        }
-
-        let is_possible = self.reports.iter().all(|report| report.level_known > level);
-        let is_capped =
-            self.reports.iter().any(|report| report.level_allowed <= level && !report.is_legacy);
-        (is_possible && is_capped).then(|| LevelHold {
-            what: format!(
-                "--level-max holds the feature level at {level}, so newer features are off."
-            ),
-            advice: "Restart the nodes without that flag once you no longer need to roll back.",
+        self.status.is_level_held.then(|| LevelHold {
+            what: format!("An operator holds the feature level at {level}."),
+            advice: "Run `jam cluster feature-level raise` once you no longer need to roll back.",
         })
     }
 

@@ -93,7 +93,7 @@ pub(super) async fn request(
 
     let request = Request { id: rand::random(), folders: sources.folders() };
     let Ok(answered) = timeout(TIMEOUT, exchange(data, &request)).await else {
-        let last = "the running `jam host` does not answer, and may be an older release".to_owned();
+        let last = "the running `jam host` does not answer".to_owned();
         return Err(Failure::Unknown { what: "adding the folder".to_owned(), last });
     };
 

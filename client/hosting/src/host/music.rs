@@ -235,11 +235,10 @@ async fn play(party: &Party<'_>, has_songs: bool, request: &str) -> Result<bool,
     let view = View::of(&mut target).await?;
     // A list has no queue entry while its next song is being copied, or its source is offline.
     let order = read::head(&party.user, &mut target).await?;
-    let has_more =
-        |page: &wire::OrderPage| page.list.is_some() || page.current.is_some() || page.requests > 0;
+    let has_more = order.list.is_some() || order.current.is_some() || order.requests > 0;
 
     // Starting the library would end a station.
-    if !view.playing().has_sound() && !order.as_ref().is_some_and(has_more) {
+    if !view.playing().has_sound() && !has_more {
         if !is_open {
             let text =
                 "The last song has been played. `jam last-song --cancel` continues the party.";

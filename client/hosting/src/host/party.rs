@@ -16,7 +16,6 @@ use jam_listener::print::output::Output;
 use jam_proto::command::Command;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::RoomCode;
-use jam_proto::level::FeatureLevel;
 use jam_proto::people::Purpose;
 use jam_proto::people::secrets::InviteSecret;
 use jam_proto::rules::{Role, Setting, Switch};
@@ -118,8 +117,8 @@ impl<'a> Party<'a> {
     /// The current link. It stays the same until its invite ends, by time or by a ban.
     pub async fn link(&self) -> Result<Link, Failure> {
         if !self.is_recorded.get() {
-            let recorded = record::commit(&self.admin, &self.user, self.folder);
-            self.is_recorded.set(Box::pin(recorded).await?);
+            Box::pin(record::commit(&self.admin, &self.user, self.folder)).await?;
+            self.is_recorded.set(true);
         }
 
         let purpose = Purpose::Room(self.room.clone(), Role::Guest);
@@ -160,10 +159,7 @@ impl<'a> Party<'a> {
         // The link of a friend's machine must end when that machine is removed, so it is not the
         // party's standing link.
         if self.folder.state().is_visiting {
-            let level = self.admin.find_for_operator().await?.status().level;
-            if level >= FeatureLevel::PARTY.0 {
-                return self.new_own_link(purpose).await;
-            }
+            return self.new_own_link(purpose).await;
         }
 
         let request = wire::InviteRequest {
@@ -177,17 +173,9 @@ impl<'a> Party<'a> {
             node.invite(request.clone()).await
         });
 
-        match asked.await {
-            Ok(reply) => {
-                let secret = invites::shared_secret(&reply)?;
-                Ok((secret, reply.invite.map(|invite| invite.uses_left)))
-            }
-            // A node of an earlier release has no shared links.
-            Err(failure) if failure.code() == ErrorCode::Invalid => {
-                self.new_own_link(purpose).await
-            }
-            Err(failure) => Err(failure),
-        }
+        let reply = asked.await?;
+        let secret = invites::shared_secret(&reply)?;
+        Ok((secret, reply.invite.map(|invite| invite.uses_left)))
     }
 
     /// Makes a link that only this machine shows.
@@ -333,13 +321,8 @@ impl<'a> Party<'a> {
     }
 
     /// Makes a link from before an upgrade the room's standing one, so that the page shows and
-    /// replaces it too. The feature level may allow that only while the party runs.
+    /// replaces it too.
     async fn adopt_link(&self, secret: InviteSecret, purpose: &Purpose) -> Result<(), Failure> {
-        let level = self.admin.find_for_operator().await?.status().level;
-        if level < FeatureLevel::PARTY.0 {
-            return Ok(());
-        }
-
         // An early release did not record that a machine is visiting. A visitor's link ends with
         // its machine, and the host's link would end with it.
         if self.folder.state().is_friend() && !self.owns_room().await? {

@@ -4,23 +4,17 @@
 use jam_commands::people::calls;
 use jam_listener::error::Failure;
 use jam_listener::options::Options;
-use jam_proto::level::FeatureLevel;
 use jam_proto::wire::v1::{LogOutRequest, MeRequest, RecordHostingRequest};
 
 use super::account::DEVICE;
 use super::folder::Folder;
 
-/// Returns `false` if the feature level does not allow that yet.
 pub(super) async fn commit(
     admin: &Options,
     user: &Options,
     folder: &Folder,
-) -> Result<bool, Failure> {
+) -> Result<(), Failure> {
     let mut cluster = admin.find_for_operator().await?;
-    if cluster.status().level < FeatureLevel::MACHINES.0 {
-        return Ok(false);
-    }
-
     let state = folder.state();
     let request =
         RecordHostingRequest { device: state.device, has_taken_over: state.has_taken_over };
@@ -30,7 +24,7 @@ pub(super) async fn commit(
     let is_host = asked.await?.is_host;
 
     if !state.is_joined || state.replaces_founder == is_host {
-        return Ok(true);
+        return Ok(());
     }
     if is_host {
         log_out_earlier_machines(user).await?;
@@ -42,8 +36,7 @@ pub(super) async fn commit(
             state.is_visiting = false;
             state.is_room_ready = true;
         }
-    })?;
-    Ok(true)
+    })
 }
 
 /// The removal of a founder of an earlier release could not end its login, which was not recorded.

@@ -46,8 +46,7 @@ pub(super) async fn awaited_start(
         return Ok(None);
     }
 
-    let head = read::head(&party.user, target).await?;
-    let is_closed = head.is_some_and(|page| page.requests_closed);
+    let is_closed = read::head(&party.user, target).await?.requests_closed;
     if !awaits_start(&schedule, is_closed, Timestamp::now().as_second()) {
         return Ok(None);
     }
@@ -57,9 +56,8 @@ pub(super) async fn awaited_start(
     Ok(Some(format!("Waiting for the scheduled start at {due}.{advice}")))
 }
 
-/// The room's schedule. It is empty if the user no longer owns the room, or the cluster has no
-/// schedules yet. It is also empty, with a warning, if it can't be read, since that must not keep
-/// the music from starting.
+/// The room's schedule. It is empty if the user no longer owns the room. It is also empty, with
+/// a warning, if it can't be read, since that must not keep the music from starting.
 async fn show(party: &Party<'_>, target: &mut Target) -> RoomSchedule {
     let user = party.user.user().unwrap_or_default();
     let asked = ShowScheduleRequest { room: party.room.to_string(), user };

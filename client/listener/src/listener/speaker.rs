@@ -28,8 +28,7 @@ use standby::{Assignment, Standby};
 
 /// How often a speaker that wants the sound checks whether its player is ready.
 const READY_POLL: Duration = Duration::from_millis(10);
-/// The pause after the cluster has refused the speaker list, as it does until its upgrade is
-/// complete.
+/// The pause after the cluster has refused the speaker list.
 const REFUSED_PAUSE: Duration = Duration::from_secs(60);
 
 /// `jam host` resumes the music this soon after its start, when the speaker that had the sound may

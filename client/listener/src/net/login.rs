@@ -108,8 +108,7 @@ impl Login {
         Ok(())
     }
 
-    /// Gets a new access token without a write here or on the nodes. Nodes allow that for a day,
-    /// and older nodes do not allow it.
+    /// Gets a new access token without a write here or on the nodes. Nodes allow that for a day.
     async fn extend(&self, saved: &Saved, access: &str, channel: Channel) -> Option<Saved> {
         if self.opened.elapsed() < COMMAND_TIME || !saved.next.is_empty() {
             return None;

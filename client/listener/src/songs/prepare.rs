@@ -238,7 +238,6 @@ fn check_offer(path: &Path, bytes: u64, refusal: Refusal) -> Result<(), Failure>
         return Err(Failure::refused(ErrorCode::UnsupportedSong, message));
     }
 
-    // Older nodes take some foreign formats for noise.
     if bytes > OFFERED_BYTES_MAX || matches!(refusal, Refusal::TooLong { .. } | Refusal::Foreign(_))
     {
         return Err(unsupported(refusal));

@@ -18,7 +18,6 @@ use jam_link::Backoff;
 use jam_media::Tags;
 use jam_proto::error_code::{ErrorCode, ErrorKind};
 use jam_proto::ids::TrackId;
-use jam_proto::level::FeatureLevel;
 use jam_proto::place;
 use jam_proto::wire::v1 as wire;
 use tokio::fs::File;
@@ -104,7 +103,7 @@ fn request_as<T>(message: T, claim: Claim) -> tonic::Request<T> {
     request
 }
 
-/// Adds the names for a file without tags. An older node ignores them, and uses the file's name.
+/// Adds the names for a file without tags.
 fn supply_tags(metadata: &mut MetadataMap, tags: &Tags) {
     for (key, name) in [
         (TITLE_METADATA, &tags.title),
@@ -222,8 +221,7 @@ impl Upload<'_> {
         self.sent.load(Ordering::Relaxed)
     }
 
-    /// Reports the node's progress once `all_sent` bytes were sent. A node of an earlier release
-    /// reports none.
+    /// Reports the node's progress once `all_sent` bytes were sent.
     async fn follow_check(&self, node: NodeClient, all_sent: u64) -> Infallible {
         loop {
             sleep(CHECK_POLL_INTERVAL).await;
@@ -262,14 +260,11 @@ impl Upload<'_> {
         };
         let all_sent = self.bytes_sent() + start.bytes - start.offset;
 
-        // An older node would take the picture for the start of the song.
-        let takes_cover = cluster.status().level >= FeatureLevel::LIBRARY.0;
-        let cover = if takes_cover { self.song.cover.clone() } else { None };
         let (report_error, mut read_errors) = mpsc::unbounded_channel();
         let chunks = chunks(
             &self.song.path,
             start,
-            cover.clone().unwrap_or_default(),
+            self.song.cover.clone().unwrap_or_default(),
             self.sent.clone(),
             self.progress.clone(),
             report_error,
@@ -279,7 +274,7 @@ impl Upload<'_> {
 
         let mut request = request_as(chunks, Claim::of(self.song));
         supply_tags(request.metadata_mut(), &self.song.supplied);
-        if cover.is_some() {
+        if self.song.cover.is_some() {
             request.metadata_mut().insert(COVER_METADATA, MetadataValue::from_static("1"));
         }
 

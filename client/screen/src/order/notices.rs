@@ -128,12 +128,10 @@ impl OrderNotices {
     fn follow_order(&mut self, order: &Arc<OrderWindow>) -> Vec<String> {
         let mut messages = Vec::new();
         let known_misses = self.known.as_ref().map_or(0, |known| known.head.missed_times);
-        if order.head.missed_times > known_misses {
-            messages.push(match &order.head.last_miss {
-                Some(miss) => format!("the schedule's {}", schedule::miss(miss)),
-                // An older node sends only the count.
-                None => text::MISSED_TIME.to_owned(),
-            });
+        if order.head.missed_times > known_misses
+            && let Some(miss) = &order.head.last_miss
+        {
+            messages.push(format!("the schedule's {}", schedule::miss(miss)));
         }
 
         match self.known.replace(order.clone()) {
@@ -209,13 +207,14 @@ mod tests {
     #[test]
     fn each_missed_time_is_reported_once() {
         let mut notices = OrderNotices::default();
+        let miss = MissedTime { time: 3, action: "start".into(), ..MissedTime::default() };
         let reported = [1, 1, 2, 0].map(|missed_times| {
-            let page = OrderPage { missed_times, ..OrderPage::default() };
+            let last_miss = (missed_times > 0).then(|| miss.clone());
+            let page = OrderPage { missed_times, last_miss, ..OrderPage::default() };
             notices.take(Some(&Arc::new(OrderWindow::new(page))), 0).len()
         });
         assert_eq!(reported, [1, 0, 1, 0]);
 
-        let miss = MissedTime { time: 3, action: "start".into(), ..MissedTime::default() };
         let page = OrderPage { missed_times: 1, last_miss: Some(miss), ..OrderPage::default() };
         let message = notices.take(Some(&Arc::new(OrderWindow::new(page))), 0).remove(0).message;
         assert!(message.starts_with("the schedule's time 3 (start) did not fire at "), "{message}");

@@ -79,8 +79,7 @@ impl LyricsPane {
     }
 }
 
-/// Asks one node after another, and reports each answer until no lookup is pending. A node of an
-/// earlier release has no lyrics.
+/// Asks one node after another, and reports each answer until no lookup is pending.
 pub(super) async fn fetch(nodes: &NodeDirectory, track: TrackId, report: impl Fn(SongLyrics)) {
     let mut pause = PAUSE_MIN;
     loop {
@@ -99,10 +98,6 @@ pub(super) async fn fetch(nodes: &NodeDirectory, track: TrackId, report: impl Fn
 async fn fetch_once(nodes: &NodeDirectory, track: TrackId) -> Option<SongLyrics> {
     let request = LyricsRequest { id: Selection::Track(track).to_string(), room: String::new() };
     let mut client = nodes.dial_next().await?.service(LyricsClient::new);
-    match client.get(request).await {
-        Ok(reply) => Some(reply.into_inner()),
-        Err(status) if status.code() == tonic::Code::Unimplemented => Some(SongLyrics::default()),
-        // The caller tries another node.
-        Err(_) => None,
-    }
+    // After a failure, the caller tries another node.
+    client.get(request).await.ok().map(tonic::Response::into_inner)
 }

@@ -46,8 +46,7 @@ pub(super) async fn page(
     Ok(PodcastPage { total, rows })
 }
 
-/// Fetches an episode's chapters. Returns `None` for music, and if the call fails, as it does on a
-/// node that has no podcasts.
+/// Fetches an episode's chapters. Returns `None` for music, and if the call fails.
 pub(super) async fn chapters(
     node: &NodeClient,
     track: TrackId,

@@ -202,7 +202,7 @@ async fn search_page(node: &NodeClient, request: SearchRequest) -> Result<ShelfP
     let (stations, mut found) = tokio::join!(saved.list(asked), catalog.search(request.clone()));
     let stations = match stations {
         Ok(list) => list.into_inner().stations,
-        // Guests and older nodes have no stations.
+        // Guests have no stations.
         Err(status) if is_refusal(&CallError::of(&status).into()) => Vec::new(),
         // Without their number, this page would not line up with the others.
         Err(status) => return Err(status),

@@ -1,17 +1,13 @@
 //! The operator API of a fake node.
 
+use jam_proto::level::FeatureLevel;
 use jam_proto::wire::v1 as wire;
 use tonic::{Request, Response, Status};
 use wire::cluster_server::Cluster;
 
-use super::{CLUSTER_ID, FakeNode, Fault};
+use super::{CLUSTER_ID, FakeNode, Fault, not_faked};
 
 type NoPieces = tokio_stream::Empty<Result<wire::BackupPiece, Status>>;
-
-/// The answer of a node that runs an older build.
-fn older() -> Status {
-    Status::unimplemented("")
-}
 
 #[tonic::async_trait]
 impl Cluster for FakeNode {
@@ -49,7 +45,7 @@ impl Cluster for FakeNode {
             leader,
             term: 1,
             epoch: 1,
-            level: 1,
+            level: FeatureLevel::CURRENT.0,
             is_level_held: false,
             answered_by: 1,
             nodes,
@@ -62,7 +58,7 @@ impl Cluster for FakeNode {
         &self,
         _: Request<wire::InspectRequest>,
     ) -> Result<Response<wire::InspectReply>, Status> {
-        Err(older())
+        Err(not_faked())
     }
 
     async fn transfer(
@@ -80,49 +76,49 @@ impl Cluster for FakeNode {
     }
 
     async fn add(&self, _: Request<wire::AddRequest>) -> Result<Response<wire::AddReply>, Status> {
-        Err(older())
+        Err(not_faked())
     }
 
     async fn promote(
         &self,
         _: Request<wire::PromoteRequest>,
     ) -> Result<Response<wire::PromoteReply>, Status> {
-        Err(older())
+        Err(not_faked())
     }
 
     async fn r#move(
         &self,
         _: Request<wire::MoveRequest>,
     ) -> Result<Response<wire::MoveReply>, Status> {
-        Err(older())
+        Err(not_faked())
     }
 
     async fn remove(
         &self,
         _: Request<wire::RemoveRequest>,
     ) -> Result<Response<wire::RemoveReply>, Status> {
-        Err(older())
+        Err(not_faked())
     }
 
     async fn drain(
         &self,
         _: Request<wire::DrainRequest>,
     ) -> Result<Response<wire::DrainReply>, Status> {
-        Err(older())
+        Err(not_faked())
     }
 
     async fn raise_level(
         &self,
         _: Request<wire::RaiseLevelRequest>,
     ) -> Result<Response<wire::RaiseLevelReply>, Status> {
-        Ok(Response::new(wire::RaiseLevelReply { level: 1 }))
+        Ok(Response::new(wire::RaiseLevelReply { level: FeatureLevel::CURRENT.0 }))
     }
 
     async fn hold_level(
         &self,
         _: Request<wire::HoldLevelRequest>,
     ) -> Result<Response<wire::HoldLevelReply>, Status> {
-        Err(older())
+        Err(not_faked())
     }
 
     async fn lost_songs(
@@ -150,20 +146,20 @@ impl Cluster for FakeNode {
         &self,
         _: Request<wire::BackupStateRequest>,
     ) -> Result<Response<NoPieces>, Status> {
-        Err(older())
+        Err(not_faked())
     }
 
     async fn backup_songs(
         &self,
         _: Request<wire::BackupSongsRequest>,
     ) -> Result<Response<NoPieces>, Status> {
-        Err(older())
+        Err(not_faked())
     }
 
     async fn note_backup(
         &self,
         _: Request<wire::NoteBackupRequest>,
     ) -> Result<Response<wire::NoteBackupReply>, Status> {
-        Err(older())
+        Err(not_faked())
     }
 }

@@ -11,7 +11,7 @@ use jam_proto::wire::v1 as wire;
 use tonic::{Code, Request, Response, Status, Streaming};
 use wire::songs_server::Songs;
 
-use super::{FakeNode, refusal};
+use super::{FakeNode, not_faked, refusal};
 
 #[tonic::async_trait]
 impl Songs for FakeNode {
@@ -87,13 +87,13 @@ impl Songs for FakeNode {
         &self,
         _: Request<wire::FetchRequest>,
     ) -> Result<Response<Self::FetchStream>, Status> {
-        Err(Status::unimplemented("not in this fake"))
+        Err(not_faked())
     }
 
     async fn doubt(
         &self,
         _: Request<wire::DoubtRequest>,
     ) -> Result<Response<wire::DoubtReply>, Status> {
-        Err(Status::unimplemented("not in this fake"))
+        Err(not_faked())
     }
 }

@@ -1,5 +1,4 @@
-//! Reads a room's order. Each function returns `None` for a cluster below feature level 12, which
-//! has only queues.
+//! Reads a room's order.
 
 use std::collections::BTreeSet;
 
@@ -8,7 +7,6 @@ use jam_listener::options::Options;
 use jam_listener::options::target::Target;
 use jam_listener::print::output::Output;
 use jam_proto::error_code::ErrorCode;
-use jam_proto::level::FeatureLevel;
 use jam_proto::wire::v1::order_client::OrderClient;
 use jam_proto::wire::v1::{OrderPage, ShowOrderRequest};
 
@@ -23,7 +21,7 @@ const OVERLAP_ROWS: u32 = 20;
 /// How often the reading starts again because two pages could not be joined.
 const READS_MAX: usize = 5;
 
-pub type Read = Result<Option<OrderPage>, Failure>;
+pub type Read = Result<OrderPage, Failure>;
 
 /// Reads the current song, the list, and the number of rows in each section.
 pub async fn head(options: &Options, target: &mut Target) -> Read {
@@ -40,11 +38,10 @@ pub(crate) async fn for_message(
     if !output.is_text() {
         return None;
     }
-    head(options, target).await.ok()?
+    head(options, target).await.ok()
 }
 
-/// Reads the head and the origins of the played songs. A node of an earlier release sends no
-/// origins.
+/// Reads the head and the origins of the played songs.
 pub(crate) async fn with_played(options: &Options, target: &mut Target) -> Read {
     let request = ShowOrderRequest { limit: 1, with_played: true, ..Default::default() };
     show(options, target, request).await
@@ -62,7 +59,7 @@ pub(crate) async fn queued(
         order.rows.iter().filter(|row| row.entry != 0).count() >= waiting
             || order.rows.len() >= order.requests as usize + waiting
     };
-    until(options, target, is_enough).await.ok()?
+    until(options, target, is_enough).await.ok()
 }
 
 /// Reads pages until `is_enough` accepts the rows so far, or the order ends.
@@ -95,13 +92,13 @@ async fn join_pages(
         |order: &OrderPage| order.list.as_ref().map(|list| (list.title.clone(), list.seed));
 
     'read: for _ in 0..READS_MAX {
-        let Some(mut order) = fetch(0, FIRST_ROWS).await? else { return Ok(None) };
+        let mut order = fetch(0, FIRST_ROWS).await?;
         let mut end = FIRST_ROWS;
         let mut has_more = order.rows.len() == FIRST_ROWS as usize;
 
         while has_more && !is_enough(&order) {
             let offset = end - OVERLAP_ROWS;
-            let Some(next) = fetch(offset, PAGE_ROWS).await? else { return Ok(None) };
+            let next = fetch(offset, PAGE_ROWS).await?;
             let last_id = order.rows.last().map(|row| &row.row);
             let Some(shared) = next.rows.iter().position(|row| Some(&row.row) == last_id) else {
                 continue 'read;
@@ -118,7 +115,7 @@ async fn join_pages(
         // On repeat, a song that has ended meanwhile appears again at the end.
         let mut seen = BTreeSet::new();
         order.rows.retain(|row| seen.insert(row.row.clone()));
-        return Ok(Some(order));
+        return Ok(order);
     }
 
     Err(Failure::refused(
@@ -133,10 +130,6 @@ async fn page(options: &Options, target: &mut Target, offset: u32, limit: u32) -
 
 /// Fills in the room and the user, and sends the request.
 async fn show(options: &Options, target: &mut Target, request: ShowOrderRequest) -> Read {
-    if target.cluster.status().level < FeatureLevel::LISTS.0 {
-        return Ok(None);
-    }
-
     let request =
         ShowOrderRequest { room: target.room.to_string(), user: options.user()?, ..request };
     if request.offset > 0 {
@@ -146,7 +139,7 @@ async fn show(options: &Options, target: &mut Target, request: ShowOrderRequest)
         let client = node.service(OrderClient::new);
         client.max_decoding_message_size(PAGE_BYTES_MAX).show(request.clone()).await
     });
-    asking.await.map(Some)
+    asking.await
 }
 
 #[cfg(test)]
@@ -163,11 +156,11 @@ mod tests {
             let rows = keys.map(|key| OrderRow { row: key.to_string(), ..OrderRow::default() });
             let page = OrderPage { rows: rows.collect(), ..OrderPage::default() };
             change(&mut all);
-            Ok(Some(page))
+            Ok(page)
         };
 
         let order = join_pages(fetch, |_| false).await.map_err(|failure| failure.code())?;
-        Ok(order.expect("an order").rows.iter().map(|it| it.row.parse().expect("a key")).collect())
+        Ok(order.rows.iter().map(|it| it.row.parse().expect("a key")).collect())
     }
 
     #[tokio::test]

@@ -223,7 +223,7 @@ pub async fn report_wait(
     let position = |order: &OrderPage| order.rows.iter().position(|row| row.entry == entry);
     let is_enough =
         |order: &OrderPage| position(order).is_some() || order.rows.len() > order.requests as usize;
-    let order = read::until(options, target, is_enough).await.ok()??;
+    let order = read::until(options, target, is_enough).await.ok()?;
     let ahead = position(&order)?;
     let view = View::of(target).await.ok()?;
 

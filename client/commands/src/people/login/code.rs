@@ -12,7 +12,6 @@ use jam_proto::wire::v1::device_login_client::DeviceLoginClient;
 use jam_proto::wire::v1::{DeviceLoginReply, DeviceLoginRequest, RefreshRequest};
 use serde_json::json;
 use tokio::time::{Instant, sleep};
-use tonic::{Code, Status};
 
 use crate::people::new_login::{LoginAs, end_previous_login, machine_name, save_login, show_login};
 
@@ -55,7 +54,7 @@ async fn wait_for_approval(options: &Options, request: &DeviceLoginRequest) -> R
 
     while Instant::now() < deadline {
         let reply = ask_as_stranger(&dialer, options.servers()?, options.deadline, async |node| {
-            DeviceLoginClient::new(node.unsigned()).poll(request.clone()).await.map_err(explain)
+            DeviceLoginClient::new(node.unsigned()).poll(request.clone()).await
         });
         let reply = reply.await?;
         if reply.is_approved {
@@ -87,13 +86,4 @@ fn show(options: &Options, reply: &DeviceLoginReply) -> Result<(), Failure> {
         || format!("Open {url} in a browser, and enter the code {code}"),
     );
     Ok(())
-}
-
-/// Explains the failure at an older node, which does not know the call or requires a login for it.
-fn explain(status: Status) -> Status {
-    match status.code() {
-        Code::Unimplemented | Code::Unauthenticated => ErrorCode::Invalid
-            .status("this server has no login by code; upgrade it, or log in with a password"),
-        _ => status,
-    }
 }

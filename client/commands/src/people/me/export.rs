@@ -2,18 +2,9 @@
 
 use jam_listener::error::{Failure, malformed};
 use jam_listener::options::Options;
-use jam_proto::error_code::ErrorCode;
+use jam_proto::wire::v1::DataExportRequest;
 use jam_proto::wire::v1::data_export_client::DataExportClient;
-use jam_proto::wire::v1::{DataExportRequest, MeReply, MeRequest};
 use serde::de::IgnoredAny;
-use serde_json::json;
-
-use crate::library::regions;
-use crate::people::account::ask_me;
-use crate::people::calls::person_json;
-use crate::people::devices::device_json;
-use crate::people::{app_passwords, invites};
-use crate::{playlists, plays, podcasts, radio};
 
 /// A part has up to 10,000 plays, and the tags of each may have 16 KiB.
 const PART_BYTES_MAX: usize = 256 << 20;
@@ -21,12 +12,7 @@ const PART_BYTES_MAX: usize = 256 << 20;
 /// Prints the export of the user's data as one JSON document. With `--json`, it takes a single
 /// line.
 pub(super) async fn run(options: &Options) -> Result<(), Failure> {
-    let mut document = match read(options).await {
-        Err(failure) if failure.code() == ErrorCode::Unimplemented => {
-            return Box::pin(export_from_older_node(options)).await;
-        }
-        document => document?,
-    };
+    let mut document = read(options).await?;
 
     // The document is only validated and stays text, because a tree of a million entries would take
     // gigabytes.
@@ -64,45 +50,4 @@ async fn read(options: &Options) -> Result<String, Failure> {
         }
         request.cursor = part.next;
     }
-}
-
-/// Assembles the export here, for nodes without the `DataExport` service. New data belongs in that
-/// service, not here.
-async fn export_from_older_node(options: &Options) -> Result<(), Failure> {
-    let request = MeRequest { user: options.user()?, with_rooms: true };
-    let MeReply { person, devices, roles, uploads, rooms, is_cut, play_queue } =
-        ask_me(options, request).await?;
-
-    let mut all = person_json(&person.unwrap_or_default());
-    all["devices"] = devices.iter().map(device_json).collect();
-    all["app_passwords"] = app_passwords::export(options).await?;
-    all["guest_of"] = roles
-        .iter()
-        .map(|membership| json!({"room": membership.room, "role": membership.role}))
-        .collect();
-    let open_invites = invites::list_open(options).await?;
-    all["invites"] = open_invites.iter().map(invites::invite_json).collect();
-    all["play_queue"] = json!(play_queue);
-    all["uploads"] = uploads.iter().map(hex::encode).collect();
-
-    plays::export(options, &mut all).await?;
-    let rooms = rooms.iter().map(|room| {
-        json!({
-            "room": room.room,
-            "name": room.name,
-            "created": room.created,
-            "added": room.added,
-            "last_action": room.last_action,
-        })
-    });
-    all["rooms"] = rooms.collect();
-
-    radio::add_to_export(options, &mut all).await?;
-    playlists::add_to_export(options, &mut all).await?;
-    regions::add_to_export(options, &mut all).await?;
-    Box::pin(podcasts::add_to_export(options, &mut all)).await?;
-
-    all["complete"] = (!is_cut).into();
-    options.output().show(|| all.clone(), || format!("{all:#}"));
-    Ok(())
 }

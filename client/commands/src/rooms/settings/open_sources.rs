@@ -40,9 +40,8 @@ pub async fn set(
 
     let names = match value {
         NONE => Vec::new(),
-        // An older node would ignore the request.
         _ if known.is_empty() => {
-            let why = "you have no restricted source, or the cluster is below feature level 12; see `jam library status`";
+            let why = "you have no restricted source; see `jam library status`";
             return Err(Failure::Usage(why.to_owned()));
         }
         // The name of a source may itself contain a comma.

@@ -90,6 +90,6 @@ mod tests {
         }
         assert_eq!(mark(8), 8);
         way.mark(0);
-        assert_eq!(way.ns(), Some(8_000_000), "an older node says nothing");
+        assert_eq!(way.ns(), Some(8_000_000), "a mark without a time changes nothing");
     }
 }

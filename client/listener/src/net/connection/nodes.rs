@@ -141,8 +141,7 @@ impl NodeDirectory {
     /// Adopts the leader's list of members, which arrived from `source`, and forgets former
     /// members.
     ///
-    /// An address that no member ever had stays, because it may be a proxy's. An older node sends
-    /// an empty list.
+    /// An address that no member ever had stays, because it may be a proxy's.
     pub(crate) fn set_members(&self, members: Vec<Address>, source: &Address) {
         if members.is_empty() || *self.members.borrow() == members {
             return;

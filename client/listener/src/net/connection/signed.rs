@@ -38,8 +38,8 @@ pub struct Signed {
     pub(super) channel: Channel,
     credential: Credential,
     /// Whether the token is sent in the header that HTTP/2 indexes. It is set when the node offers
-    /// that, and cleared when a call fails, because an older build that does not know this header
-    /// may then be at the address.
+    /// that, and cleared when a call fails, because a server that has not offered it may then be at
+    /// the address.
     is_indexed: Arc<AtomicBool>,
     /// The id of a borrowed speaker's current run, which every request carries.
     pub(super) speaker: Option<HeaderValue>,

@@ -20,7 +20,7 @@ use tonic::transport::Error;
 
 use super::{Dialer, NodeClient, Signed};
 
-/// An older node may have been upgraded by then.
+/// A proxy that refused the upgrade may have been reconfigured by then.
 const GRPC_ONLY_FOR: Duration = Duration::from_secs(600);
 
 /// The addresses that did not support the upgrade, and when.

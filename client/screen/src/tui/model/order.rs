@@ -172,10 +172,8 @@ impl Model {
 
     pub(super) fn play_open_list(&mut self) {
         if let Some((song, list)) = self.library.list_from_selected() {
-            let restores =
-                self.order.window.as_ref().is_some_and(|window| window.head.can_restore_lists);
             let change = Change::new(Call::PlayList(Box::new(list)), song);
-            self.change(None, vec![change.undone_by(restores.then_some(Call::UndoList))]);
+            self.change(None, vec![change.undone_by(Some(Call::UndoList))]);
         }
     }
 
@@ -312,9 +310,8 @@ impl Model {
     /// the order.
     fn play_row(&mut self, row: &OrderRow) {
         let current = self.order.shown().and_then(|window| window.head.current.as_ref());
-        // From level 16, *Previous* returns to a request that a song of the list has cut off.
-        let returns_to_request = current.is_some_and(|current| current.section == REQUEST)
-            && self.order.shown().is_some_and(|window| window.head.can_restore_lists);
+        // *Previous* returns to a request that a song of the list has cut off.
+        let returns_to_request = current.is_some_and(|current| current.section == REQUEST);
         let can_undo_jump = row.section != LIST || current == Some(row) || returns_to_request;
         if row.entry != NO_ENTRY && can_undo_jump {
             return self.jump_to(EntryId(row.entry));
@@ -363,10 +360,7 @@ impl Model {
         {
             self.show_toast(Tone::Refused, why);
         } else if self.order.window.is_none() {
-            self.show_toast(
-                Tone::Refused,
-                "that needs a connection to a cluster at feature level 12 or later",
-            );
+            self.show_toast(Tone::Refused, "that needs a connection to the cluster");
         } else if !changes.is_empty() {
             self.send_changes(changes);
         }

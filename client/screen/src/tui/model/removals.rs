@@ -32,7 +32,7 @@ impl Model {
         let is_own = |entry: &Entry| entry.added_by == self.user || entry.added_by.is_automatic();
         let are_all_own = entries.iter().all(is_own);
         let window = match self.order.window.clone() {
-            Some(window) if window.head.can_restore_requests && !are_all_own => window,
+            Some(window) if !are_all_own => window,
             _ => return self.submit(edits),
         };
         if let [entry] = &entries[..]
@@ -62,9 +62,7 @@ impl Model {
         }
 
         let permission = chosen.iter().any(|placed| !placed.row.own).then_some(REMOVE);
-        let moving = Command::Move { entry: OTHER_USERS_ENTRY, before: None };
-        let may_move = self.edits.expect_right(&moving, self.at()).is_ok();
-        let removals = self.order.removals(may_move);
+        let removals = self.order.removals();
         self.change(permission, removals);
     }
 
@@ -86,7 +84,7 @@ impl Model {
 
     fn remove_current(&mut self, entry: &Entry) {
         let removal = Edit::new(Command::Remove { entry: entry.id });
-        let window = self.order.window.as_ref().filter(|window| window.head.can_restore_requests);
+        let window = self.order.window.as_ref();
         let row = window.and_then(|window| window.row_of(entry.id));
         match row.filter(|row| row.section == REQUEST) {
             Some(row) => {
@@ -121,5 +119,5 @@ fn restorations(window: &OrderWindow, group: u64) -> Option<Vec<Call>> {
             calls.push(Call::Restore(row.row.clone()));
         }
     }
-    (window.head.can_restore_requests && calls.len() <= PENDING_MAX).then_some(calls)
+    (calls.len() <= PENDING_MAX).then_some(calls)
 }

@@ -11,7 +11,7 @@ use jam_proto::room::Room;
 use jam_proto::time::SharedTime;
 
 use crate::commands::JobKind;
-use crate::order::{LIST, NO_GROUP, OrderWindow};
+use crate::order::{LIST, NO_GROUP, OrderWindow, can_restore};
 use crate::tui::order::changes::{Call, Change};
 use crate::tui::order::moves::back_ahead_of;
 use crate::tui::order::song_name;
@@ -144,7 +144,7 @@ impl TypedCommand {
 
     fn restoration(&self, entry: EntryId) -> Option<Reversal> {
         let window = self.window.as_ref()?;
-        let row = window.row_of(entry).filter(|row| window.can_restore(row))?;
+        let row = window.row_of(entry).filter(|row| can_restore(row))?;
         Some(Reversal::Change(Change::new(Call::Restore(row.row.clone()), song_name(row))))
     }
 

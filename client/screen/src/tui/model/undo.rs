@@ -158,7 +158,7 @@ impl Model {
 
         if !knew_order {
             self.last_edit.obstacle = Some(UNKNOWN_LIST.to_owned());
-        } else if window.head.can_restore_lists {
+        } else {
             self.changes.undo.push(Change::new(Call::UndoList, ""));
         }
     }

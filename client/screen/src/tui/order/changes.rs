@@ -42,11 +42,8 @@ pub(in crate::tui) enum Call {
     UndoClear,
     UndoList,
     WithdrawVote,
-    /// Requests the song with this id, and moves it ahead of a row.
-    Request {
-        id: String,
-        before: Option<String>,
-    },
+    /// Requests the song with this id.
+    Request(String),
     PlayList(Box<QueueRequest>),
 }
 
@@ -111,7 +108,6 @@ impl Change {
     pub fn obstacle(&self) -> Option<String> {
         let why = match self.call {
             _ if !self.undo.is_empty() => return None,
-            Call::PlayList(_) => "going back to an earlier list needs feature level 16",
             Call::RemoveGroup(_) => "not all of those songs were kept; request them again",
             Call::Move { .. } | Call::Next(_) => "the song can't return to its place; move it",
             Call::WithdrawVote => "you have withdrawn your vote; vote again",
@@ -146,7 +142,7 @@ impl Change {
             Call::UndoClear => ("restoring the queue", "restored the queue"),
             Call::UndoList => ("taking back the list", "took back the list"),
             Call::WithdrawVote => ("withdrawing your vote", "withdrew your vote to skip"),
-            Call::Request { .. } => ("requesting", "requested"),
+            Call::Request(_) => ("requesting", "requested"),
         }
     }
 }
@@ -163,15 +159,14 @@ pub(in crate::tui) struct Sender {
 }
 
 impl Sender {
-    /// Sends a change of the order, and returns its revision and the message to show. A request
-    /// with a position takes two calls: one queues it, and one moves it.
+    /// Sends a change of the order, and returns its revision and the message to show.
     pub async fn send(mut self, change: Change) -> Result<Outcome, Failure> {
         self.cluster.allow_slow_answers();
         self.preparing.send_replace(None);
         let description = change.describe();
         let mut message = change.describe_done();
 
-        let mut row = change.call.row().unwrap_or_default().to_owned();
+        let row = change.call.row().unwrap_or_default().to_owned();
         let mut before = String::new();
         let action = match change.call {
             Call::Play(_) => "play",
@@ -195,15 +190,10 @@ impl Sender {
                 "move_back"
             }
 
-            Call::Request { id, before: next } => {
-                let reply =
-                    self.queue(&description, QueueRequest { id, ..Default::default() }).await?;
-                let Some(next) = next else {
-                    return Ok(Outcome { revision: reply.revision, message });
-                };
-                row = reply.row;
-                before = next;
-                "move"
+            Call::Request(id) => {
+                let request = QueueRequest { id, ..Default::default() };
+                let reply = self.queue(&description, request).await?;
+                return Ok(Outcome { revision: reply.revision, message });
             }
             Call::PlayList(list) => {
                 let request = QueueRequest { when: "now".to_owned(), ..*list };

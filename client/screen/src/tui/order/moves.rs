@@ -4,36 +4,18 @@ use jam_proto::wire::v1::OrderRow;
 
 use super::changes::{Call, Change};
 use super::{Landing, OrderList, PlacedRow, song_name};
-use crate::order::{LIST, OrderWindow, REQUEST};
+use crate::order::{LIST, can_restore};
 use crate::tui::action::Shift;
 
 impl OrderList {
     /// Removes the chosen rows. The last row goes first, so an undo brings them back in their
     /// order.
-    pub fn removals(&mut self, may_move: bool) -> Vec<Change> {
+    pub fn removals(&mut self) -> Vec<Change> {
         let chosen = self.chosen();
-        let removals = chosen.iter().rev().map(|placed| self.removal(placed, may_move)).collect();
+        let removals = chosen.iter().rev().map(|placed| removal(&placed.row)).collect();
         self.marked.clear();
         self.landing = None;
         removals
-    }
-
-    /// Below feature level 14, the undo requests the song again, and with `may_move` it also
-    /// returns the song to its position.
-    fn removal(&self, placed: &PlacedRow, may_move: bool) -> Change {
-        let PlacedRow { position, row } = placed;
-        let removal = Change::new(Call::Remove(row.row.clone()), song_name(row));
-        if self.shown().is_some_and(|window| window.can_restore(row)) {
-            return removal.undone_by(Some(Call::Restore(row.row.clone())));
-        }
-
-        let mut later = (position + 1..).map_while(|at| self.shown()?.rows.get(&at));
-        let before = match later.find(|next| !self.marked.contains_key(&next.row)) {
-            Some(next) if may_move && next.section == REQUEST => Some(next.row.clone()),
-            _ => None,
-        };
-        let id = row.song.as_ref().map(|song| song.id.clone()).filter(|id| !id.is_empty());
-        removal.undone_by(id.map(|id| Call::Request { id, before }))
     }
 
     /// Moves the chosen rows, which keep their order among each other. Returns `None` if a
@@ -67,7 +49,7 @@ impl OrderList {
             let undo = if stays_in_section(to) {
                 is_next_known.then(|| back_ahead_of(row, next))
             } else {
-                return_to_list(row, &window)
+                return_to_list(row)
             };
 
             let id = row.row.clone();
@@ -108,7 +90,7 @@ impl OrderList {
         let undo = if stays_in_section {
             Some(back_ahead_of(row, window.rows.get(&(from + 1))))
         } else {
-            return_to_list(row, &window)
+            return_to_list(row)
         };
 
         self.landing = Some(Landing { id, position: to });
@@ -117,10 +99,21 @@ impl OrderList {
     }
 }
 
+/// An automatic pick can't be restored, so its undo requests the song.
+fn removal(row: &OrderRow) -> Change {
+    let removal = Change::new(Call::Remove(row.row.clone()), song_name(row));
+    if can_restore(row) {
+        return removal.undone_by(Some(Call::Restore(row.row.clone())));
+    }
+
+    let id = row.song.as_ref().map(|song| song.id.clone()).filter(|id| !id.is_empty());
+    removal.undone_by(id.map(Call::Request))
+}
+
 /// Undoes a move that has turned a song of the list into a request. An automatic pick cannot be
 /// turned back.
-fn return_to_list(row: &OrderRow, window: &OrderWindow) -> Option<Call> {
-    (row.section == LIST && window.head.can_restore_lists).then(|| Call::Restore(row.row.clone()))
+fn return_to_list(row: &OrderRow) -> Option<Call> {
+    (row.section == LIST).then(|| Call::Restore(row.row.clone()))
 }
 
 /// Undoes the move of a row. `row` and `next` are as they were before the move.

@@ -140,22 +140,22 @@ fn a_key_waits_for_the_last_of_100_000_rows_and_few_are_read() {
 #[test]
 fn keys_name_rows_and_are_undone() {
     let next = |row: &str| Call::Next(row.into());
-    let again = Call::Request { id: "song-1".into(), before: Some("r2".into()) };
+    let restore = |row: &str| Call::Restore(row.into());
     for (keys, calls, undo) in [
         ("jJ", vec![moving("r1", "")], vec![moving("r1", "r2")]),
         ("jK", vec![], vec![]),
         ("jjJ", vec![], vec![]),
-        ("jjjK", vec![moving("l3", "r2")], vec![]),
+        ("jjjK", vec![moving("l3", "r2")], vec![restore("l3")]),
         (
             "jjjxxJ",
             vec![moving("l4", "l6"), moving("l3", "l4")],
             vec![moving("l3", "l5"), moving("l4", "l5")],
         ),
-        ("jjjxjxt", vec![next("l5"), next("l3")], vec![]),
-        ("jd", vec![Call::Remove("r1".into())], vec![again]),
-        ("jjjd", vec![Call::Remove("l3".into())], vec![Call::Restore("l3".into())]),
+        ("jjjxjxt", vec![next("l5"), next("l3")], vec![restore("l3"), restore("l5")]),
+        ("jd", vec![Call::Remove("r1".into())], vec![restore("r1")]),
+        ("jjjd", vec![Call::Remove("l3".into())], vec![restore("l3")]),
         ("jU", vec![Call::Upvote("r1".into(), false)], vec![Call::Upvote("r1".into(), true)]),
-        ("jjX", vec![Call::RemoveGroup("r2".into())], vec![]),
+        ("jjX", vec![Call::RemoveGroup("r2".into())], vec![restore("r2")]),
         ("jjjjj\r", vec![Call::Play("l5".into())], vec![Call::Play("l0".into())]),
         ("S", vec![Call::Shuffle(false)], vec![Call::Shuffle(true)]),
     ] {

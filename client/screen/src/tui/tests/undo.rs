@@ -33,11 +33,6 @@ fn end_jobs(scene: &mut Scene, line: &str) -> usize {
     count
 }
 
-fn at_level_16(page: &mut OrderPage) {
-    page.can_restore_requests = true;
-    page.can_restore_lists = true;
-}
-
 fn add(title: &str) -> Command {
     Command::Enqueue { track: song(title).track, next: false, title: String::new() }
 }
@@ -116,7 +111,6 @@ fn a_list_that_the_screen_had_not_read_yet_is_not_undone() {
     scene.press(":play song-7\r");
     end_jobs(&mut scene, "playing");
     read_with(&mut scene, |page| {
-        at_level_16(page);
         let list = page.list.as_mut().expect("the scene has a list");
         list.title = "Tides".into();
         list.by = "ann".into();
@@ -145,18 +139,6 @@ fn going_back_and_a_typed_skip_are_undone() {
 }
 
 #[test]
-fn an_album_and_a_song_that_left_its_list_are_restored() {
-    for (keys, row) in [("jjX", "r2"), ("jjjK", "l3"), ("jjjjt", "l4")] {
-        let mut scene = ordered();
-        read_with(&mut scene, at_level_16);
-        scene.press(keys);
-        assert_eq!(accept(&mut scene).len(), 1, "{keys}");
-        scene.press("u");
-        assert_eq!(accept(&mut scene), [Call::Restore(row.into())], "{keys}");
-    }
-}
-
-#[test]
 fn a_list_that_a_command_has_started_is_undone() {
     for line in
         [":play album-3\r", ":play --find Tides\r", ":play --shuffle\r", ":mix daily --play\r"]
@@ -169,7 +151,6 @@ fn a_list_that_a_command_has_started_is_undone() {
         scene.pass(1_000);
         scene.commit("bob", &add("No.2"));
         read_with(&mut scene, |page| {
-            at_level_16(page);
             let list = page.list.as_mut().expect("the scene has a list");
             list.title = "Tides".into();
             list.by = "ann".into();

@@ -5,7 +5,6 @@ use jam_listener::options::Options;
 use jam_listener::options::target::Target;
 use jam_listener::print::output::Output;
 use jam_listener::print::rows;
-use jam_proto::level::FeatureLevel;
 use jam_proto::library::Selection;
 use jam_proto::wire::v1::{Arrangement, ListRequest, Listing, QueueRequest};
 
@@ -32,10 +31,6 @@ impl DecadeSongs {
         words: &str,
         is_shuffled: bool,
     ) -> Result<Option<Self>, Failure> {
-        let has_filters = catalog.cluster.status().level >= FeatureLevel::DAILY.0;
-        if !has_filters {
-            return Ok(None);
-        }
         let Some(decade) = Decade::named_in(words) else { return Ok(None) };
 
         let mut title = format!("The {}s", decade.first_year);

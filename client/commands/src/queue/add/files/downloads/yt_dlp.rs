@@ -269,7 +269,7 @@ impl Report {
         tags
     }
 
-    /// The name that messages show, and that a node of an earlier release takes for the title.
+    /// The name that messages show.
     fn file_name(&self) -> String {
         let title = match (&self.artist, &self.track) {
             (Some(artist), Some(track)) => format!("{artist} - {track}"),
