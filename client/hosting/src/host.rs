@@ -125,7 +125,7 @@ async fn run(typed: &Options, mut args: HostArgs, commands: Commands) -> Result<
         let ended = tokio::select! {
             never = hold_node => match never {},
             ended = Box::pin(host(&mut player, &sources, pipe, run, &mut last_backup, &mut end)) => ended,
-            failure = node.exited() => Err(rejoin::explain_removal(failure)),
+            failure = node.exited() => Err(failure),
             () = takeover::requested(&folder.path) => {
                 banner::notice(&local, "replaced", "`jam host --recover` has taken over.").await;
                 last_backup.hurry();

@@ -14,7 +14,7 @@ use jam_proto::command::Rejection;
 use jam_proto::error_code::{ErrorCode, ErrorKind};
 use jam_proto::ids::InvalidName;
 
-use crate::error::call_error::CallError;
+use crate::error::call_error::{CallError, Reason};
 
 const EXIT_FAILED: u8 = 1;
 const EXIT_USAGE: u8 = 2;
@@ -28,6 +28,12 @@ pub enum Failure {
     /// Wrong usage: exit 2.
     #[error("{0}")]
     Usage(String),
+    /// A word is neither a room's code nor the name of a known room: exit 2.
+    #[error(
+        "you have no room called '{}'; `jam rooms` lists all, and a room's code always works",
+        word.escape_debug()
+    )]
+    NoRoomCalled { word: String },
     /// A node or the room refused the command definitely: exit 1.
     #[error("{message}")]
     Refused {
@@ -35,6 +41,7 @@ pub enum Failure {
         code: ErrorCode,
         /// A plain sentence.
         message: String,
+        reason: Option<Reason>,
     },
     /// No node was reached, so nothing was sent: exit 1.
     #[error("no node answers ({tried}); check --servers and that the nodes run")]
@@ -93,12 +100,24 @@ pub enum Failure {
 impl Failure {
     /// A definite refusal with a stable code.
     pub fn refused(code: ErrorCode, message: impl Into<String>) -> Self {
-        Self::Refused { code, message: message.into() }
+        Self::Refused { code, message: message.into(), reason: None }
     }
 
     /// A failure on this machine, such as a file that can't be read.
     pub fn local(message: impl fmt::Display, source: std::io::Error) -> Self {
         Self::Local { message: message.to_string(), source }
+    }
+
+    /// The reason of a node's refusal, if its code has several.
+    pub fn reason(&self) -> Option<Reason> {
+        if let Self::Refused { reason, .. } = self { *reason } else { None }
+    }
+
+    /// The message with other advice. A message has its own after the first semicolon.
+    pub fn with_advice(&self, advice: &str) -> String {
+        let message = self.to_string();
+        let problem = message.split(';').next().unwrap_or_default();
+        format!("{problem}; {advice}")
     }
 
     /// The process's exit code.
@@ -108,7 +127,7 @@ impl Failure {
             | Self::Unreachable { .. }
             | Self::Local { .. }
             | Self::Some { .. } => EXIT_FAILED,
-            Self::Usage(_) => EXIT_USAGE,
+            Self::Usage(_) | Self::NoRoomCalled { .. } => EXIT_USAGE,
             Self::Unwritten { is_done: false, .. } => EXIT_FAILED,
             Self::Unknown { .. } | Self::Forgotten { .. } => EXIT_OUTCOME_UNKNOWN,
             Self::Unwritten { is_done: true, .. } => EXIT_APPLIED_WITHOUT_OUTPUT,
@@ -118,7 +137,7 @@ impl Failure {
     /// The stable code for programs.
     pub fn code(&self) -> ErrorCode {
         match self {
-            Self::Usage(_) => ErrorCode::Usage,
+            Self::Usage(_) | Self::NoRoomCalled { .. } => ErrorCode::Usage,
             Self::Refused { code, .. } => code.clone(),
             Self::Unreachable { .. } => ErrorCode::Unreachable,
             Self::Unknown { .. } => ErrorCode::Unknown,
@@ -133,7 +152,7 @@ impl Failure {
 impl From<CallError> for Failure {
     /// Use this only for an attempt that was not applied and will not be repeated.
     fn from(error: CallError) -> Self {
-        Self::refused(error.code, error.message)
+        Self::Refused { code: error.code, message: error.message, reason: error.reason }
     }
 }
 

@@ -4,6 +4,7 @@
 //! person may still enter, and a stream without a login has no name.
 
 use jam_listener::error::Failure;
+use jam_listener::error::call_error::Reason;
 use jam_listener::net::news::News;
 use jam_proto::author::Author;
 use jam_proto::denial::Denial;
@@ -34,7 +35,7 @@ pub fn check(user: &Author, news: &News, room: Option<&Room>) -> Result<(), Fail
 /// known state.
 pub fn explain(failure: Failure, room: Option<&Room>) -> Failure {
     let Some(room) = room else { return failure };
-    if !failure.to_string().contains(&Denial::NotInvited.to_string()) {
+    if failure.reason() != Some(Reason::NotInvited) {
         return failure;
     }
 

@@ -16,12 +16,11 @@ impl RoomHint {
         Some(Self { word: word.to_owned(), advice })
     }
 
-    /// If a usage error is about this word, replaces the advice after its semicolon.
+    /// Replaces the advice if the failure is that this word names no room.
     pub fn apply(&self, failure: Failure) -> Failure {
         match failure {
-            Failure::Usage(message) if message.contains(&format!("'{}'", self.word)) => {
-                let problem = message.split(';').next().unwrap_or_default();
-                Failure::Usage(format!("{problem}; {}", self.advice))
+            Failure::NoRoomCalled { ref word } if *word == self.word => {
+                Failure::Usage(failure.with_advice(&self.advice))
             }
             other => other,
         }

@@ -109,7 +109,7 @@ impl Service<'_> {
 
         match self.catalog.resolve(name, "artist").await {
             Ok(row) => self.set_likes_and_print(&[row], like).await,
-            Err(Failure::Refused { code: code @ ErrorCode::ItemUnknown, message })
+            Err(Failure::Refused { code: code @ ErrorCode::ItemUnknown, message, .. })
                 if kind.is_none() =>
             {
                 Err(Failure::refused(

@@ -2,7 +2,7 @@
 
 use clap::Args;
 use jam_listener::error::Failure;
-use jam_listener::print::output::UNCHANGED;
+use jam_listener::print::output::Capture;
 use jam_listener::print::rows;
 use jam_proto::playlists::User;
 use jam_proto::wire::v1::Row;
@@ -115,8 +115,13 @@ impl Service<'_> {
     ) -> Result<(), Failure> {
         let ids: Vec<String> = found.iter().map(|row| row.id.clone()).collect();
         let changed = self.set_likes(&ids, like).await? as usize;
+        if changed < found.len()
+            && let Some(capture) = Capture::current()
+        {
+            capture.note_unchanged();
+        }
 
-        let already = if changed == 0 { UNCHANGED } else { "" };
+        let already = if changed == 0 { "already " } else { "" };
         for row in found {
             let is_like = matches!(row.r#type.as_str(), "song" | "album");
             let verb = match (is_like, like) {
@@ -132,7 +137,7 @@ impl Service<'_> {
 
         if (1..found.len()).contains(&changed) {
             let verb = if like == Like::Undo { "unliked" } else { "liked" };
-            self.output.remark(&format!("{UNCHANGED}{verb}: {} of these", found.len() - changed));
+            self.output.remark(&format!("already {verb}: {} of these", found.len() - changed));
         }
         Ok(())
     }

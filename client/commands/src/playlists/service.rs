@@ -342,7 +342,7 @@ pub(super) async fn pages<T>(
 /// Adds to a refusal how many songs earlier batches have already changed.
 fn partly_done(failure: Failure, done: u32) -> Failure {
     match failure {
-        Failure::Refused { code, message } if done > 0 => {
+        Failure::Refused { code, message, .. } if done > 0 => {
             Failure::refused(code, format!("stopped after {done} songs: {message}"))
         }
         other => other,

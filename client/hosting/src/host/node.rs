@@ -7,10 +7,11 @@ use std::future::pending;
 use std::io::{self, BufRead, BufReader, ErrorKind, Write};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, TcpListener};
 use std::path::{Path, PathBuf};
-use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
+use std::process::{Child, ChildStdin, ChildStdout, Command, ExitStatus, Stdio};
 use std::sync::Arc;
 use std::time::Duration;
 
+use jam_cli::{DATA_LOST_EXIT_CODE, REMOVED_EXIT_CODE};
 use jam_listener::error::Failure;
 use jam_listener::net::login::Saved;
 use jam_listener::options::{Options, Servers, TlsArgs, hosts};
@@ -28,7 +29,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// Longer than a node takes to hand over leadership and close its store.
 const STOP_TIMEOUT: Duration = Duration::from_secs(20);
 /// The exit code of jamd for a wrong command line.
-const USAGE_EXIT_CODE: i32 = 2;
+const USAGE_EXIT_CODE: u8 = 2;
 /// For a port that is in use, the error suggests the one this much higher.
 const SUGGESTED_PORT_STEP: u16 = 10;
 /// The `JAM_*` variables that only tune a node. Any other one could change its identity, its
@@ -36,9 +37,9 @@ const SUGGESTED_PORT_STEP: u16 = 10;
 const TUNING: &str = "BACKUP_EVERY BACKUP_KEEP BACKUP_STORE EAGER_RENDITIONS ELECTION_MS FORGET_AFTER HEARTBEAT_MS HOT_MB LOG \
                       PACKS_MB RENDITIONS SCRUB_MB_PER_S WORKERS";
 
-/// In the error of a node whose data is damaged, this begins the steps for people who run `jamd`
-/// directly.
-const JAMD_REPAIR_STEPS: &str = ". Move the ";
+/// The node's own advice after a removal is for people who run `jamd` directly.
+const REMOVED: &str = "this machine was removed from the party; to join again, ask the host for a new token from `jam cluster invite`. \
+                       If it has joined again, run `jam host --rejoin`";
 
 /// Begins the line that adds music folders to the node, and the line with its answer.
 const ADD_MUSIC: &str = "add-music ";
@@ -118,27 +119,30 @@ impl Node {
             }
         };
 
-        // Without a readable log, the exit status is reported instead.
+        let why = self.last_error(status);
+        let message = match status.code().and_then(|code| u8::try_from(code).ok()) {
+            Some(USAGE_EXIT_CODE) => return Failure::Usage(why),
+            Some(REMOVED_EXIT_CODE) => REMOVED.to_owned(),
+            Some(DATA_LOST_EXIT_CODE) => {
+                // The sentences after the first have the steps for people who run `jamd` directly.
+                let cause = why.split(". ").next().unwrap_or_default();
+                format!("{cause}; {}", repair_steps(&self.folder))
+            }
+            _ => why,
+        };
+        Failure::refused(ErrorCode::Local, message)
+    }
+
+    /// The error with which the node ended its log. Without a readable log, the exit status is
+    /// reported instead.
+    fn last_error(&self, status: ExitStatus) -> String {
         let log = fs::read_to_string(&self.log).unwrap_or_default();
-        let why = match log.lines().rev().find_map(|line| line.strip_prefix("jamd: ")) {
-            Some(sentence) => text::clean(&self.with_own_steps(sentence)),
+        match log.lines().rev().find_map(|line| line.strip_prefix("jamd: ")) {
+            Some(error) => text::clean(error),
             None => format!(
                 "the node stopped ({status}); see {}, and run the same command to resume",
                 self.log.display()
             ),
-        };
-        if status.code() == Some(USAGE_EXIT_CODE) {
-            Failure::Usage(why)
-        } else {
-            Failure::refused(ErrorCode::Local, why)
-        }
-    }
-
-    /// Replaces the steps in an error about damaged data with those that work for `jam host`.
-    fn with_own_steps(&self, error: &str) -> String {
-        match error.split_once(JAMD_REPAIR_STEPS) {
-            Some((cause, _)) => format!("{cause}; {}", repair_steps(&self.folder)),
-            None => error.to_owned(),
         }
     }
 

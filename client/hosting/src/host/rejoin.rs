@@ -162,17 +162,6 @@ pub(super) async fn mention_namesake(local: &Options, admin: &Options) {
     banner::notice(local, "locked_account", &text).await;
 }
 
-/// Replaces the advice of a removed node, which is meant for people who run `jamd` directly.
-pub(super) fn explain_removal(failure: Failure) -> Failure {
-    let advice = "this machine was removed from the party; to join again, ask the host for a new token from `jam cluster invite`. \
-                  If it has joined again, run `jam host --rejoin`";
-    if failure.to_string().contains("was removed from its cluster") {
-        Failure::refused(ErrorCode::Local, advice)
-    } else {
-        failure
-    }
-}
-
 /// Enrolls a new node beside the old data, so that a token which is refused changes nothing.
 ///
 /// The folders and the server of the last run stay with the old data, since their restrictions are

@@ -31,10 +31,9 @@ pub(super) async fn run(
     path: &Path,
 ) -> Result<Folder, Failure> {
     let keys = SecretKeys::read(args.identity.as_deref())?;
-    let Choice { place, mut warnings } = choose(from, &keys)?;
+    let Choice { place, mut warnings, has_newer } = choose(from, &keys)?;
     // A second folder may have been unplugged for a while.
-    let has_warned = warnings.iter().any(|warning| warning.contains("not the newest"));
-    if !has_warned && let BackupPlace::Path(file) = &place {
+    if !has_newer && let BackupPlace::Path(file) = &place {
         warnings.extend(warn_of_newer_in(&path.join(BACKUPS), file, &keys));
     }
     for warning in &warnings {

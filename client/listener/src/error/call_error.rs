@@ -4,7 +4,7 @@ use std::error::Error;
 use std::time::Duration;
 
 use jam_proto::error_code::{ErrorCode, ErrorKind, never_sent};
-use jam_proto::people::Denial;
+use jam_proto::phrase::Phrase;
 use tonic::{Code, Status};
 
 /// Why one attempt at a call failed.
@@ -16,12 +16,43 @@ pub struct CallError {
     pub message: String,
     /// How long the node asks the client to wait before a retry.
     pub(crate) wait: Duration,
+    pub(crate) reason: Option<Reason>,
+}
+
+/// A refusal that shares its code with others, and that the client treats differently.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Reason {
+    /// The user is not a member of the room, and is not banned either.
+    NotInvited,
+    /// The node belongs to another cluster than the login. Its code is `logged_out`, which scripts
+    /// rely on.
+    OtherCluster,
+}
+
+/// What nodes of release 38bf09b4c send for [`Reason::OtherCluster`], without a phrase. Taking it
+/// for a logout would delete the downloads during a rolling upgrade.
+const OTHER_CLUSTER_WITHOUT_PHRASE: &str = "this device is logged out here, because its login is from another cluster; run `jam login`, or `jam logout` to go on without a login";
+
+impl Reason {
+    fn of(code: &ErrorCode, status: &Status) -> Option<Self> {
+        let phrase = Phrase::of(status);
+        let id = phrase.as_ref().map(|phrase| phrase.id.as_str());
+        match (code, id) {
+            (ErrorCode::NotMember, Some("banned")) => None,
+            (ErrorCode::NotMember, _) => Some(Self::NotInvited),
+            (ErrorCode::LoggedOut, Some("login_of_other_cluster")) => Some(Self::OtherCluster),
+            (ErrorCode::LoggedOut, None) if status.message() == OTHER_CLUSTER_WITHOUT_PHRASE => {
+                Some(Self::OtherCluster)
+            }
+            _ => None,
+        }
+    }
 }
 
 impl CallError {
     /// Creates an error that asks for no wait.
     pub(crate) fn new(code: ErrorCode, message: impl Into<String>) -> Self {
-        Self { code, message: message.into(), wait: Duration::ZERO }
+        Self { code, message: message.into(), wait: Duration::ZERO, reason: None }
     }
 
     /// Classifies a gRPC error by the code that the node has attached. Without such a code, the
@@ -29,7 +60,8 @@ impl CallError {
     pub fn of(status: &Status) -> Self {
         let message = readable_message(status);
         if let Some(code) = ErrorCode::of(status) {
-            return Self { code, message, wait: requested_wait(status) };
+            let reason = Reason::of(&code, status);
+            return Self { code, message, wait: requested_wait(status), reason };
         }
 
         match status.code() {
@@ -44,12 +76,6 @@ impl CallError {
             _ if never_sent(status) => Self::new(ErrorCode::Unreachable, message),
             _ => Self::new(ErrorCode::Unknown, message),
         }
-    }
-
-    /// Whether the node belongs to another cluster than the login. Its code is `logged_out`, which
-    /// scripts rely on.
-    pub(crate) fn is_from_other_cluster(&self) -> bool {
-        self.message == Denial::OtherCluster.to_string()
     }
 
     /// Whether the request may have been applied, and whether it may be retried.
@@ -93,7 +119,9 @@ fn readable_message(status: &Status) -> String {
 #[cfg(test)]
 mod tests {
     use jam_link::{Address, Options};
+    use jam_proto::phrase;
     use jam_world::World;
+    use tonic::metadata::BinaryMetadataValue;
 
     use super::*;
 
@@ -106,6 +134,26 @@ mod tests {
         assert_eq!(error, CallError { wait, ..CallError::new(ErrorCode::TooFast, "why") });
         let error = CallError::of(&ErrorCode::NoQuorum.status_as(Code::Internal, "why"));
         assert_eq!((error.kind(), error.message.as_str()), (ErrorKind::Retryable, "why"));
+    }
+
+    #[test]
+    fn refusals_of_one_code_are_told_apart() {
+        let reason = |code: ErrorCode, phrase: Option<&str>, message: &str| {
+            let mut status = code.status(message);
+            if let Some(id) = phrase {
+                let value = BinaryMetadataValue::from_bytes(&Phrase::new(id).to_wire());
+                status.metadata_mut().insert_bin(phrase::METADATA_KEY, value);
+            }
+            CallError::of(&status).reason
+        };
+
+        assert_eq!(reason(ErrorCode::NotMember, None, "no"), Some(Reason::NotInvited));
+        assert_eq!(reason(ErrorCode::NotMember, Some("banned"), "no"), None);
+        assert_eq!(reason(ErrorCode::LoggedOut, None, "no"), None);
+
+        let other = Some(Reason::OtherCluster);
+        assert_eq!(reason(ErrorCode::LoggedOut, Some("login_of_other_cluster"), "no"), other);
+        assert_eq!(reason(ErrorCode::LoggedOut, None, OTHER_CLUSTER_WITHOUT_PHRASE), other);
     }
 
     #[test]

@@ -58,19 +58,15 @@ impl Options {
         failure
     }
 
-    /// Replaces the advice to log in for a guest, who has no password. Nodes still send the old
-    /// advice, since released clients compare its text.
+    /// Replaces the advice to log in for a guest, who has no password.
     pub fn advise_guest(&self, failure: Failure) -> Failure {
         let is_guest = || self.logged_in().login.is_some_and(|login| login.saved().reach.as_guest);
-        let message = failure.to_string();
-        match message.split_once("; run `jam login`") {
-            Some((why, _)) if failure.code() == ErrorCode::LoggedOut && is_guest() => {
-                let message =
-                    format!("{why}; ask the host for the new link, and run `jam join LINK`");
-                Failure::refused(ErrorCode::LoggedOut, message)
-            }
-            _ => failure,
+        if failure.code() != ErrorCode::LoggedOut || !is_guest() {
+            return failure;
         }
+
+        let advice = "ask the host for the new link, and run `jam join LINK`";
+        Failure::refused(ErrorCode::LoggedOut, failure.with_advice(advice))
     }
 }
 

@@ -5,12 +5,12 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use jam_proto::error_code::ErrorCode;
-use jam_proto::people::Denial;
 use jam_proto::people::secrets::RefreshToken;
 use tokio::time::timeout;
 
 use super::Options;
 use crate::error::Failure;
+use crate::error::call_error::Reason;
 use crate::net::connection::ClusterConnection;
 use crate::offline::ledger::{Contact, Ledger};
 use crate::offline::sharing::share;
@@ -89,7 +89,7 @@ impl Options {
     /// its address can't say that, and may be a restore that lacks these songs.
     pub(super) fn notice_logout(&self, failure: &Failure) {
         if failure.code() == ErrorCode::LoggedOut
-            && failure.to_string() != Denial::OtherCluster.to_string()
+            && failure.reason() != Some(Reason::OtherCluster)
             && let Err(failure) = self.remove_downloads()
         {
             self.output().remark(&format!("! {failure}"));

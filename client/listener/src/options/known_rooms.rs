@@ -158,10 +158,7 @@ impl KnownRooms {
         }
 
         match meant[..] {
-            [] => Err(Failure::Usage(format!(
-                "you have no room called '{}'; `jam rooms` lists all, and a room's code always works",
-                word.escape_debug()
-            ))),
+            [] => Err(Failure::NoRoomCalled { word: word.to_owned() }),
             [only] => Ok(RoomCode::parse(&only.room)?),
             _ => Err(Failure::Usage(format!(
                 "'{}' could be {}; give more of the name, or the code",

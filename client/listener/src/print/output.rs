@@ -16,9 +16,6 @@ use crate::surroundings::Simulated;
 
 pub use capture::Capture;
 
-/// Begins a result which says that something needed no change. The full screen then offers no undo.
-pub const UNCHANGED: &str = "already ";
-
 /// How results are shown.
 #[derive(Clone, Copy, Debug)]
 pub struct Output {

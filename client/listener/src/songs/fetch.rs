@@ -24,7 +24,7 @@ use tokio::time::{Instant, error::Elapsed, sleep, timeout};
 
 use super::cdn::{Cdn, Wanted};
 use super::local::LocalRendition;
-use crate::error::call_error::CallError;
+use crate::error::call_error::{CallError, Reason};
 use crate::net::connection::Signed;
 use crate::net::connection::nodes::NodeDirectory;
 
@@ -386,7 +386,7 @@ impl Fetcher {
         let error = CallError::of(status);
         // A member's machine may run a cluster of its own by now, which says nothing about the
         // login at the other nodes.
-        if error.is_from_other_cluster() && self.nodes.all().len() > 1 {
+        if error.reason == Some(Reason::OtherCluster) && self.nodes.all().len() > 1 {
             return FetchError::Transient;
         }
 

@@ -38,6 +38,8 @@ pub(super) enum Purpose {
 pub(super) struct Ended {
     pub purpose: Purpose,
     pub lines: Vec<String>,
+    /// Whether a part of its edit was done already.
+    pub is_partly_unchanged: bool,
     pub result: Result<(), Failure>,
 }
 
@@ -45,7 +47,7 @@ impl Ended {
     fn by_panic(error: &JoinError) -> Self {
         let message = format!("the command hit a bug, and may have been applied: {error}");
         let result = Err(Failure::refused(ErrorCode::Internal, message));
-        Self { purpose: Purpose::Other, lines: Vec::new(), result }
+        Self { purpose: Purpose::Other, lines: Vec::new(), is_partly_unchanged: false, result }
     }
 }
 
@@ -91,7 +93,9 @@ impl Jobs {
                     // Nothing is ever sent, so this returns only when the screen has closed.
                     _ = alive.changed() => None,
                     result = capture.clone().of((job.run)(&options)) => {
-                        Some(Ended { purpose, lines: capture.take_lines(), result })
+                        let lines = capture.take_lines();
+                        let is_partly_unchanged = capture.is_partly_unchanged();
+                        Some(Ended { purpose, lines, is_partly_unchanged, result })
                     }
                 }
             })

@@ -128,5 +128,10 @@ fn apply_edits(model: &mut Model, offline: &mut OfflinePlayer) {
 }
 
 fn show_failure(model: &mut Model, failure: Failure) {
-    model.end_job(Ended { purpose: Purpose::Other, lines: Vec::new(), result: Err(failure) });
+    model.end_job(Ended {
+        purpose: Purpose::Other,
+        lines: Vec::new(),
+        is_partly_unchanged: false,
+        result: Err(failure),
+    });
 }

@@ -25,6 +25,13 @@ use serde_json::json;
 pub use colour::{coloured, has_coloured_errors, spoken};
 pub use values::{expanded, time_span};
 
+/// The exit code of the node of `jam host` after its cluster has removed it. Any other node exits
+/// with 1, as its help says.
+pub const REMOVED_EXIT_CODE: u8 = 3;
+/// The exit code of the node of `jam host` if its data folder has lost data. The first sentence of
+/// its error names the damage.
+pub const DATA_LOST_EXIT_CODE: u8 = 4;
+
 /// Words that people try, each with the commands that they may mean.
 pub type Synonyms = &'static [(&'static str, &'static [&'static str])];
 

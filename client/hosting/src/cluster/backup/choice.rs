@@ -26,6 +26,8 @@ pub(crate) struct Choice {
     pub place: BackupPlace,
     /// Reasons why the user may want another one.
     pub warnings: Vec<String>,
+    /// Whether one of the warnings names a newer backup.
+    pub has_newer: bool,
 }
 
 /// A backup that another machine has written.
@@ -50,19 +52,18 @@ struct Locked {
 /// For a folder of backup files, chooses the newest one that `keys` open. Any other location is
 /// chosen as it is, which fails if `keys` do not open it.
 pub(crate) fn choose(given: &BackupPlace, keys: &SecretKeys) -> Result<Choice, Failure> {
-    let warnings = match given {
+    match given {
         BackupPlace::Path(folder) if folder.is_dir() && !folder.join("state.jam").exists() => {
-            return newest_in(folder, keys);
+            newest_in(folder, keys)
         }
         BackupPlace::Path(file) if file.is_file() => {
             if is_encrypted(file) {
                 keys.open(file)?;
             }
-            warn_if_older(file, keys).unwrap_or_default()
+            Ok(named_file(file, keys))
         }
-        _ => Vec::new(),
-    };
-    Ok(Choice { place: given.clone(), warnings })
+        _ => Ok(Choice { place: given.clone(), warnings: Vec::new(), has_newer: false }),
+    }
 }
 
 /// Chooses the newest readable backup in a folder. It warns of backups that are damaged, locked,
@@ -99,7 +100,7 @@ fn newest_in(folder: &Path, keys: &SecretKeys) -> Result<Choice, Failure> {
         warnings.push(warn_of_locked(&locked, &newest)?);
     }
     warnings.extend(newest.warn_of_unfinished_in(folder));
-    Ok(Choice { place: BackupPlace::Path(newest.file), warnings })
+    Ok(Choice { place: BackupPlace::Path(newest.file), warnings, has_newer: false })
 }
 
 /// The error for a folder without a usable backup. It names a missing key if that is the cause, and
@@ -143,15 +144,21 @@ fn warn_of_locked(locked: &Locked, chosen: &Candidate) -> Result<String, Failure
     ))
 }
 
-/// Warnings about newer backups beside `file`. Errors are ignored here, because the restore reports
-/// any problem with `file` itself.
-fn warn_if_older(file: &Path, keys: &SecretKeys) -> Option<Vec<String>> {
-    let absolute = std::path::absolute(file).ok()?;
-    let folder = folder_of(file)?;
+/// Chooses `file`, and warns of newer backups beside it. Errors are ignored here, because the
+/// restore reports any problem with `file` itself.
+fn named_file(file: &Path, keys: &SecretKeys) -> Choice {
+    let folder = folder_of(file);
+    let newer = folder.as_ref().and_then(|folder| warn_of_newer_in(folder, file, keys));
+    let has_newer = newer.is_some();
+    let mut warnings = Vec::from_iter(newer);
 
-    let mut warnings = Vec::from_iter(warn_of_newer_in(&folder, file, keys));
-    warnings.extend(Candidate::read(&absolute, keys).ok()?.warn_of_unfinished_in(&folder));
-    Some(warnings)
+    if let Some(folder) = &folder
+        && let Ok(absolute) = std::path::absolute(file)
+        && let Ok(given) = Candidate::read(&absolute, keys)
+    {
+        warnings.extend(given.warn_of_unfinished_in(folder));
+    }
+    Choice { place: BackupPlace::Path(file.to_owned()), warnings, has_newer }
 }
 
 /// A warning if `folder` has a backup that is newer than `file`.

@@ -16,7 +16,7 @@ use tonic::Streaming;
 
 use super::freshness::Freshness;
 use crate::error::Failure;
-use crate::error::call_error::CallError;
+use crate::error::call_error::{CallError, Reason};
 use crate::listener::clock::Commits;
 use crate::net::connection::nodes::NodeDirectory;
 use crate::net::connection::{NodeClient, OPTIONS, SNAPSHOT_BYTES_MAX};
@@ -130,7 +130,7 @@ impl Search {
     /// as after a restore.
     fn has_left(&self, address: &Address, refusal: &tonic::Status) -> bool {
         let is_elsewhere = self.last.as_ref().is_some_and(|last| last != address);
-        is_elsewhere && CallError::of(refusal).is_from_other_cluster()
+        is_elsewhere && CallError::of(refusal).reason == Some(Reason::OtherCluster)
     }
 
     /// Opens a watch of the room at one node, and reads its greeting, which must come from the

@@ -18,6 +18,7 @@ pub struct Capture(Mutex<Printed>);
 struct Printed {
     lines: Vec<String>,
     bar: Option<ProgressBar>,
+    is_partly_unchanged: bool,
 }
 
 impl Capture {
@@ -45,6 +46,15 @@ impl Capture {
     /// The bar that was shown last.
     pub fn bar(&self) -> Option<ProgressBar> {
         self.lock().bar.clone()
+    }
+
+    /// Records that a part of the command's edit was done already. An undo would reverse that too.
+    pub fn note_unchanged(&self) {
+        self.lock().is_partly_unchanged = true;
+    }
+
+    pub fn is_partly_unchanged(&self) -> bool {
+        self.lock().is_partly_unchanged
     }
 
     /// Takes the lines out.

@@ -1,7 +1,6 @@
 //! Handles the results of the model's edits, jobs and fetches.
 
 use jam_listener::error::Failure;
-use jam_listener::print::output::UNCHANGED;
 use jam_listener::print::playing::name;
 use jam_listener::print::text;
 use jam_proto::command::Command;
@@ -86,13 +85,12 @@ impl Model {
 
     /// Shows a command's output: one line as a toast, and more on a page.
     pub fn end_job(&mut self, ended: Ended) {
-        let Ended { purpose, mut lines, result } = ended;
+        let Ended { purpose, mut lines, is_partly_unchanged, result } = ended;
         self.last_edit.jobs = self.last_edit.jobs.saturating_sub(1);
 
         if self.library.is_editing {
             self.library.is_editing = false;
             // An undo would also reverse the parts that the edit found already done.
-            let is_partly_unchanged = lines.iter().any(|line| line.starts_with(UNCHANGED));
             if is_partly_unchanged && !self.library.undo.is_empty() {
                 self.last_edit.obstacle =
                     Some("it was that way before, at least in part".to_owned());

@@ -13,6 +13,9 @@ use super::order::{accept, read_with, scene as ordered};
 use super::{Scene, song};
 use crate::order::OrderWindow;
 
+/// The output of a command that changes nothing.
+const ALREADY_LIKED: &str = "already liked B";
+
 /// Ann has moved B behind C.
 fn after_a_move() -> Scene {
     let mut scene = Scene::new(&["A", "B", "C"]);
@@ -27,7 +30,13 @@ fn end_jobs(scene: &mut Scene, line: &str) -> usize {
     let count = effects.iter().filter(|effect| matches!(effect, Effect::Run(_))).count();
     for _ in 0..count {
         let lines = vec![line.to_owned()];
-        scene.model.end_job(Ended { purpose: Purpose::Other, lines, result: Ok(()) });
+        let is_partly_unchanged = line == ALREADY_LIKED;
+        scene.model.end_job(Ended {
+            purpose: Purpose::Other,
+            lines,
+            is_partly_unchanged,
+            result: Ok(()),
+        });
     }
     scene.pass(10);
     count
@@ -39,7 +48,7 @@ fn add(title: &str) -> Command {
 
 #[test]
 fn a_like_is_undone_only_if_it_was_new_and_never_the_move_before_it() {
-    for (answer, jobs) in [("liked B", 1), ("already liked B", 0)] {
+    for (answer, jobs) in [("liked B", 1), (ALREADY_LIKED, 0)] {
         let mut scene = after_a_move();
         scene.press("l");
         end_jobs(&mut scene, answer);

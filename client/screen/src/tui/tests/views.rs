@@ -154,7 +154,12 @@ fn the_help_matches_its_snapshot() {
 fn drawing_does_not_panic_in_a_small_window() {
     let invited = |scene: &mut Scene| {
         let lines = vec![format!("https://jam.example.net/j/ABCD-EFGH-JKMN#{}", "0".repeat(32))];
-        scene.model.end_job(Ended { purpose: Purpose::Invite, lines, result: Ok(()) });
+        scene.model.end_job(Ended {
+            purpose: Purpose::Invite,
+            lines,
+            is_partly_unchanged: false,
+            result: Ok(()),
+        });
     };
 
     for mut scene in [evening(), Scene::new(&[])] {
