@@ -48,7 +48,7 @@ fn main() -> Result<()> {
     let view = ClockView {
         map,
         bound_ns: 0,
-        leader: 0,
+        leader: None,
         term: 0,
         epoch: 0,
         slept_ns,

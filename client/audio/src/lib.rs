@@ -106,8 +106,9 @@ pub struct ClockView {
     pub map: SharedMap,
     /// Bound on the map's error, ns.
     pub bound_ns: i64,
-    /// The leader whose time this is, and to which the bound refers. It is used in the trace.
-    pub leader: u64,
+    /// The leader whose time this is, and to which the bound refers. It is `None` for a
+    /// player without a cluster, and until an edge has named its leader.
+    pub leader: Option<u64>,
     /// The leader's term, for the trace.
     pub term: u64,
     /// The clock epoch. A new epoch means a discontinuity in shared time, so the player realigns at

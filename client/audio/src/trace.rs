@@ -112,7 +112,7 @@ impl Trace {
             error_ns: report.error_ns,
             bound_ns: context.view.map(|view| view.bound_ns),
             state: report.state.as_str(),
-            leader: context.view.map(|view| place::of(view.leader)),
+            leader: context.view.and_then(|view| view.leader).map(place::of),
             term: context.view.map(|view| view.term),
             epoch: context.view.map(|view| view.epoch),
             buffer_ms: context.buffer_ms,

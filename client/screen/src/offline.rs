@@ -266,5 +266,13 @@ impl OfflinePlayer {
 fn clock_view(world: &World) -> ClockView {
     let slept_ns = slept_ns(world.clock.as_ref());
     let standing = ClockStanding::default();
-    ClockView { map: IDENTITY_MAP, bound_ns: 0, leader: 0, term: 0, epoch: 0, slept_ns, standing }
+    ClockView {
+        map: IDENTITY_MAP,
+        bound_ns: 0,
+        leader: None,
+        term: 0,
+        epoch: 0,
+        slept_ns,
+        standing,
+    }
 }

@@ -79,7 +79,7 @@ impl Sync<'_> {
         json!({
             "event": "sync",
             "state": state,
-            "leader": self.clock.map(|clock| place::of(clock.leader)),
+            "leader": self.clock.and_then(|clock| clock.leader).map(place::of),
             "epoch": self.clock.map(|clock| clock.epoch),
             "unheard_ns": self.unheard_ns(),
             "bound_ns": self.clock.map(|clock| clock.bound_ns),
@@ -124,7 +124,7 @@ mod tests {
         ClockView {
             map: SharedMap { raw_ns: 0, shared: SharedTime(0), drift: 12.34e-6 },
             bound_ns: 85_000,
-            leader: 2,
+            leader: Some(2),
             term: 3,
             epoch: 1,
             slept_ns: 0,

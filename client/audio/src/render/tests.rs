@@ -102,7 +102,7 @@ impl Sim {
             view: ClockView {
                 map,
                 bound_ns: 0,
-                leader: 1,
+                leader: Some(1),
                 term: 1,
                 epoch: 1,
                 slept_ns: 0,

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use indicatif::ProgressBar;
 use jam_listener::error::Failure;
+use jam_listener::net::node_id;
 use jam_listener::options::Options;
 use jam_listener::print::output::{Capture, Output};
 use jam_listener::print::text;
@@ -106,7 +107,7 @@ pub(super) fn source_text(source: &SourceStatus) -> String {
     };
     // A source loses its node in a restore or a recovery.
     let location =
-        if source.node == 0 { String::new() } else { format!(" on node {}", source.node) };
+        node_id::from_wire(source.node).map(|node| format!(" on node {node}")).unwrap_or_default();
 
     let mut lines = vec![format!("{}{location}: {state}", text::clean(&source.name))];
     if !source.problem.is_empty() {

@@ -126,7 +126,7 @@ impl Pusher {
 
         let mut nodes = self.nodes.ranked();
         // An address without an id may be another name of the other lane's node.
-        nodes.sort_by_key(|node| (node.is_shunned, node.id == 0));
+        nodes.sort_by_key(|node| (node.is_shunned, node.id.is_none()));
         let chosen = nodes.into_iter().find(is_free);
         lanes[lane].clone_from(&chosen);
         chosen

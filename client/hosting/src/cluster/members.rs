@@ -7,6 +7,7 @@ use jam_commands::common::prompt::confirm;
 use jam_link::Address;
 use jam_listener::error::Failure;
 use jam_listener::net::connection::ClusterConnection;
+use jam_listener::net::node_id;
 use jam_listener::options::Options;
 use jam_listener::print::output::Output;
 use jam_listener::print::text::{clean, count};
@@ -16,7 +17,7 @@ use serde_json::json;
 use tokio::time::{Instant, sleep};
 
 use super::founder;
-use super::survey::{FOUNDER, NO_LEADER, Survey};
+use super::survey::{FOUNDER, Survey};
 
 /// While a library is being copied, some voter often lacks the newest song for a moment. A removal
 /// waits this long for the copy.
@@ -229,7 +230,7 @@ pub(super) async fn drain(
     let reply = asked.await?;
 
     let DrainRequest { node, undo } = request;
-    let leader = (reply.leader != NO_LEADER).then_some(reply.leader);
+    let leader = node_id::from_wire(reply.leader);
     output.show(
         || json!({"node": node, "drained": !undo, "leader": leader}),
         || match (undo, leader) {

@@ -2,6 +2,7 @@
 
 use jam_listener::error::{Failure, malformed};
 use jam_listener::net::connection::ClusterConnection;
+use jam_listener::net::node_id;
 use jam_listener::print::text;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::place;
@@ -12,8 +13,6 @@ use jam_proto::wire::v1::{
 
 /// The node id of the machine that founded a cluster.
 pub(super) const FOUNDER: u64 = 1;
-/// The leader's id in a reply from a node that knows no leader.
-pub(super) const NO_LEADER: u64 = 0;
 
 /// The data that `jam cluster status` shows and `jam cluster check` examines.
 #[derive(Clone, Debug, Default)]
@@ -95,7 +94,7 @@ impl Survey {
     }
 
     pub fn has_leader(&self) -> bool {
-        self.status.leader != NO_LEADER
+        node_id::from_wire(self.status.leader).is_some()
     }
 
     /// Whether any machine has a name of its own.

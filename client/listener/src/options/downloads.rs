@@ -12,6 +12,7 @@ use super::Options;
 use crate::error::Failure;
 use crate::error::call_error::Reason;
 use crate::net::connection::ClusterConnection;
+use crate::net::node_id;
 use crate::offline::ledger::{Contact, Ledger};
 use crate::offline::sharing::share;
 use crate::offline::store::Store;
@@ -71,7 +72,7 @@ impl Options {
     /// the command.
     pub(super) async fn check_in(&self, cluster: &ClusterConnection) {
         let Ok(folder) = self.downloads_from(cluster) else { return };
-        if cluster.status().leader == 0 || !Store::exists(&folder) {
+        if node_id::from_wire(cluster.status().leader).is_none() || !Store::exists(&folder) {
             return;
         }
         let (Ok(store), Ok(contact)) = (Store::open(&folder), self.contact(cluster)) else {

@@ -19,6 +19,7 @@ use crate::error::Failure;
 use crate::net::connection::addresses::{add_missing, parse_all};
 use crate::net::invite_link::InviteLink;
 use crate::net::login::{Login, Reach, Saved};
+use crate::net::node_id;
 use crate::{state_file, surroundings};
 
 /// A command may look up its login several times, and warns once.
@@ -218,7 +219,7 @@ impl Options {
         let saved = login.saved();
         let is_trusted =
             |server| saved.reach.servers.contains(server) || saved.nodes.contains(server);
-        if status.leader != 0 && given.servers.iter().all(is_trusted) {
+        if node_id::from_wire(status.leader).is_some() && given.servers.iter().all(is_trusted) {
             login.save_nodes(status.nodes.iter().map(|node| node.address.clone()).collect()).await;
         }
     }

@@ -65,7 +65,7 @@ fn lines_among(
     let clock = ClockView {
         map: SharedMap { raw_ns: 0, shared: SharedTime(0), drift: 0.0 },
         bound_ns: 85_000,
-        leader: 1,
+        leader: Some(1),
         term: 1,
         epoch: 1,
         slept_ns: 0,

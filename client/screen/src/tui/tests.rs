@@ -180,7 +180,7 @@ fn healthy_snapshot(room: &Room, raw_ns: i64) -> ListenerSnapshot {
     let clock = ClockView {
         map: SharedMap { raw_ns: 0, shared: SharedTime(0), drift: 12.3e-6 },
         bound_ns: 85_000 + 1_000 * step,
-        leader: 2,
+        leader: Some(2),
         term: 3,
         epoch: 1,
         slept_ns: 0,

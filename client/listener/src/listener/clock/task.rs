@@ -197,7 +197,7 @@ impl ClockTask {
             }
         } else if let Some(source) = self.source().filter(Ranked::is_edge) {
             let term = self.follower.estimate(raw_ns).map_or(0, |(source, _)| source.term);
-            if last.node == source.id || last.term > term {
+            if Some(last.node) == source.id || last.term > term {
                 return;
             }
             last.leads = false;
@@ -267,12 +267,13 @@ impl ClockTask {
         self.played_on.tick(raw_ns, sounding);
 
         if let Some(mut published) = self.follower.publish(raw_ns, sounding) {
+            let mut leader = Some(published.source.node);
             if place::is_edge(published.source.node) {
-                published.source.node = self.edge_time.leader;
+                leader = self.edge_time.leader;
                 published.bound_ns =
                     published.bound_ns.saturating_add(self.edge_time.bound_ns(raw_ns));
             }
-            self.config.view.store(Some(Arc::new(view(&published, self.slept_ns))));
+            self.config.view.store(Some(Arc::new(view(&published, leader, self.slept_ns))));
         }
     }
 
@@ -288,12 +289,12 @@ impl ClockTask {
     }
 }
 
-fn view(published: &Published, slept_ns: i64) -> ClockView {
+fn view(published: &Published, leader: Option<u64>, slept_ns: i64) -> ClockView {
     let Published { map, bound_ns, source, heard_raw_ns, sigma_ns, rtt_ns, left_ns } = *published;
     ClockView {
         map,
         bound_ns,
-        leader: source.node,
+        leader,
         term: source.term,
         epoch: source.epoch,
         slept_ns,

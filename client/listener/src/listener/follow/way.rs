@@ -75,7 +75,7 @@ mod tests {
             let map = SharedMap { raw_ns: machine.raw_ns(), shared, drift: -1.0 };
             let standing = ClockStanding::default();
             let bound_ns = 0;
-            let leader = 1;
+            let leader = Some(1);
             let term = 1;
             let epoch = 1;
             let slept_ns = 0;

@@ -13,6 +13,7 @@ use tokio::time::{Instant, sleep, sleep_until, timeout, timeout_at};
 use super::{Dialer, NodeClient};
 use crate::error::Failure;
 use crate::error::call_error::{CallError, USE_HTTPS, is_not_http2};
+use crate::net::node_id;
 
 /// How long a node may take to report the cluster's status. It needs no other node for that, but
 /// may be far away.
@@ -91,7 +92,10 @@ pub(super) async fn best_answer(
     let mut until = deadline;
     while let Ok(Some((server, began, answer))) = timeout_at(until, asking.next()).await {
         let answer = match answer {
-            Ok(answer) if answer.status.leader != 0 && settles == Settles::OnLeader => {
+            Ok(answer)
+                if node_id::from_wire(answer.status.leader).is_some()
+                    && settles == Settles::OnLeader =>
+            {
                 let patience = LEADER_TIMEOUT.max(3 * began.elapsed());
                 let until = deadline.min(Instant::now() + patience);
                 Ok(to_leader(dialer, answer, until).await)
@@ -101,7 +105,7 @@ pub(super) async fn best_answer(
 
         match answer {
             Ok(answer)
-                if answer.status.leader != 0
+                if node_id::from_wire(answer.status.leader).is_some()
                     && (settles == Settles::WhereTold || takes_clients(&answer.status)) =>
             {
                 return Ok(answer);

@@ -5,6 +5,7 @@ use jam_proto::wire::v1::ClusterStatusReply;
 
 use crate::error::Failure;
 use crate::error::call_error::CallError;
+use crate::net::node_id;
 
 const TRY_AGAIN: &str = "; try again";
 
@@ -36,7 +37,7 @@ fn lost_majority(status: &ClusterStatusReply) -> Option<String> {
     let voters = || status.nodes.iter().filter(|node| node.role != "learner");
     let alive = voters().filter(|node| node.alive).count();
     let all = voters().count();
-    (status.leader == 0 && all > 0 && 2 * alive <= all).then(|| {
+    (node_id::from_wire(status.leader).is_none() && all > 0 && 2 * alive <= all).then(|| {
         format!(
             "only {alive} of {all} voters can be reached, and a majority is needed; \
              start the nodes that `jam cluster status` lists as not answering"

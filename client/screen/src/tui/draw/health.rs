@@ -45,12 +45,13 @@ pub(super) fn draw(canvas: &mut Canvas, model: &Model, mut area: Rect) {
     let in_detail = area.height >= IN_DETAIL;
     let status = &model.snapshot.status;
 
-    let leader = match &model.snapshot.clock {
-        Some(clock) if in_detail => {
-            let node = place::of(clock.leader);
+    let clock = model.snapshot.clock.as_ref();
+    let node = clock.and_then(|clock| clock.leader).map(place::of);
+    let leader = match node.zip(clock) {
+        Some((node, clock)) if in_detail => {
             format!("node {node} leads in term {}, epoch {}", clock.term, clock.epoch)
         }
-        Some(clock) => format!("node {} leads", place::of(clock.leader)),
+        Some((node, _)) => format!("node {node} leads"),
         None => "no leader contact".to_owned(),
     };
     let buffer = format!("{} buffered", text::span(i64::from(status.buffer_ms) * 1_000_000));

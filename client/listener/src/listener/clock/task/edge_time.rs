@@ -7,6 +7,7 @@ use jam_proto::place;
 use jam_proto::wire::v1::TimeReply;
 
 use crate::net::news::News;
+use crate::net::node_id;
 
 /// The filter averages over past bursts, so the edge's worst bound in this window counts, ns.
 const WINDOW_NS: i64 = 30_000_000_000;
@@ -16,7 +17,7 @@ const SLEWED_OVER_NS: i64 = 2_000_000_000;
 #[derive(Default)]
 pub(super) struct EdgeTime {
     /// The leader that an edge named last.
-    pub leader: u64,
+    pub leader: Option<u64>,
     term_and_epoch: (u64, u64),
     /// One for each recent burst, oldest first.
     bounds: VecDeque<Bound>,
@@ -37,10 +38,8 @@ impl EdgeTime {
         self.bounds.retain(|bound| raw_ns - bound.at_ns < WINDOW_NS);
         self.bounds.push_back(Bound { at_ns: raw_ns, error_ns: error_bound_ns.max(0) });
 
-        if leader == 0 {
-            return None;
-        }
-        self.leader = leader;
+        let leader = node_id::from_wire(leader)?;
+        self.leader = Some(leader);
         let before = std::mem::replace(&mut self.term_and_epoch, (term, epoch));
         (before != (term, epoch)).then(|| News::Leader { node: place::of(leader), term, epoch })
     }

@@ -10,6 +10,7 @@ use jam_proto::wire::v1::TimeReply;
 use tokio::time::Instant;
 
 use crate::net::news::Unheard;
+use crate::net::node_id;
 
 /// The silence is reported after this time. Elections take less, and users have not started to
 /// wonder yet.
@@ -56,12 +57,9 @@ impl LeaderSilence {
     pub fn answered(&mut self, address: &Address, reply: &TimeReply, now: Instant) {
         self.failed.remove(address);
         self.answered.insert(address.clone(), now);
-        self.named = match Address::parse(&reply.leader_address) {
-            Ok(address) if reply.leader != 0 => {
-                Some(NamedLeader { node: place::of(reply.leader), address })
-            }
-            _ => None,
-        };
+        let address = Address::parse(&reply.leader_address).ok();
+        let leader = node_id::from_wire(reply.leader).zip(address);
+        self.named = leader.map(|(id, address)| NamedLeader { node: place::of(id), address });
     }
 
     /// Records that a node did not answer.

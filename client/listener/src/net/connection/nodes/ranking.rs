@@ -26,20 +26,20 @@ pub(crate) enum Fit {
 #[derive(Clone, Debug)]
 pub struct Ranked {
     pub address: Address,
-    /// The node's Raft id, or 0 if it is not known.
-    pub id: u64,
+    /// The node's Raft id, if it is known.
+    pub id: Option<u64>,
     pub(crate) fit: Fit,
     pub is_shunned: bool,
 }
 
 impl Ranked {
     pub(crate) fn is_edge(&self) -> bool {
-        place::is_edge(self.id)
+        self.id.is_some_and(place::is_edge)
     }
 
     /// Compares the ids too, because a node may have several addresses.
     pub fn is_same_node(&self, other: &Self) -> bool {
-        self.address == other.address || (self.id != 0 && self.id == other.id)
+        self.address == other.address || (self.id.is_some() && self.id == other.id)
     }
 }
 
@@ -56,9 +56,9 @@ pub(super) struct Ranking {
 
 impl Ranking {
     pub fn describe(&self, address: &Address) -> Ranked {
-        let id = self.ids.get(address).copied().unwrap_or(0);
-        let leads = self.leader.as_ref().is_some_and(|(leader, _)| *leader == id);
-        let fit = match (&self.entry, place::is_edge(id)) {
+        let id = self.ids.get(address).copied();
+        let leads = self.leader.as_ref().is_some_and(|(leader, _)| Some(*leader) == id);
+        let fit = match (&self.entry, id.is_some_and(place::is_edge)) {
             (Some(entry), true) if entry == address => Fit::Entry,
             (Some(_), true) | (None, false) => Fit::SameKind,
             (Some(_), false) if leads => Fit::LastResort,
@@ -97,7 +97,7 @@ mod tests {
                 ids: all.iter().cloned().zip(ids).collect(),
                 ..Ranking::default()
             };
-            ranking.sort(&all, None).iter().map(|node| place::of(node.id)).collect()
+            ranking.sort(&all, None).iter().filter_map(|node| node.id.map(place::of)).collect()
         };
         let orders: BTreeSet<Vec<u64>> = (0..100).map(order).collect();
         assert_eq!(orders, BTreeSet::from([vec![4, 3, 5, 2, 1], vec![4, 5, 3, 2, 1]]));
