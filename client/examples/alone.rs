@@ -18,7 +18,8 @@ use anyhow::{Context, Result, bail};
 use arc_swap::ArcSwapOption;
 use jam_audio::clocks::slept_ns;
 use jam_audio::{
-    ClockStanding, ClockView, OutputSpec, Player, PlayerConfig, PlayerInputs, SongFiles, Trims,
+    ClockStanding, ClockView, MissingOutput, OutputSpec, Player, PlayerConfig, PlayerInputs,
+    SongFiles, Trims,
 };
 use jam_proto::event::{Entry, Event, EventKind, Song};
 use jam_proto::ids::{EntryId, Revision, RoomCode, TrackId};
@@ -72,7 +73,7 @@ fn main() -> Result<()> {
         urgent: true,
     };
 
-    let player = Player::start(&World::real(), config, inputs)?;
+    let player = Player::start(&World::real(), config, inputs, MissingOutput::Fail)?;
     for _ in 0..seconds {
         std::thread::sleep(Duration::from_secs(1));
         println!("{:?}", player.status());

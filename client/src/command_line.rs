@@ -76,16 +76,7 @@ pub(crate) fn complete_for_shell(program: &Program) {
 
 /// Reads this process's command line, environment and configuration file.
 pub(crate) fn read(program: &Program) -> Result<(Options, JamCommand), Unread> {
-    read_with(program, parser(), interpret)
-}
-
-/// As [`read`], with any parser.
-pub(crate) fn read_with<T>(
-    program: &Program,
-    parser: Command,
-    interpret: fn(&ArgMatches) -> Result<T, clap::Error>,
-) -> Result<T, Unread> {
-    let command = config_file::apply(parser).map_err(Unread::Wrong)?;
+    let command = config_file::apply(parser()).map_err(Unread::Wrong)?;
     let is_full = std::env::args_os().any(|word| word == "--help" || word == "help");
     let with_help = if is_full { help::with_groups } else { help::with_overview };
     let mut command = with_help(program.prepare(command));
@@ -122,9 +113,10 @@ pub(crate) fn read_arguments(arguments: &[String]) -> Result<(Options, JamComman
 }
 
 fn interpret(matches: &ArgMatches) -> Result<(Options, JamCommand), clap::Error> {
-    let Jam { sources, options, command } = Jam::from_arg_matches(matches)?;
+    let Jam { sources, mut options, command } = Jam::from_arg_matches(matches)?;
+    options.is_room_typed = sources.is_typed("default_room");
     check_usage(&command)?;
-    Ok((options.with_sources(&sources), command))
+    Ok((options, command))
 }
 
 fn check_usage(command: &JamCommand) -> Result<(), clap::Error> {

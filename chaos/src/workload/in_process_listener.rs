@@ -4,10 +4,11 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use jam_audio::{OutputSpec, PlayerConfig, Sink, Trims, VIRTUAL_RATE, VirtualSpec};
+use jam_audio::{MissingOutput, OutputSpec, PlayerConfig, Sink, Trims, VIRTUAL_RATE, VirtualSpec};
 use jam_link::{Address, Bearer};
 use jam_listener::error::Failure;
 use jam_listener::listener::{Listener, ListenerConfig};
+use jam_listener::net::connection::nodes::NodeDirectory;
 use jam_listener::net::connection::{ClusterConnection, Dialer};
 use jam_listener::net::news::News;
 use jam_listener::songs::disk::DiskCache;
@@ -110,13 +111,13 @@ impl InProcessListener {
         let cache = DiskCache::open(world, self.context.home.join(CACHE), CACHE_BYTES);
         let device = self.new_device(life);
         let mut listener = Listener::start(ListenerConfig {
-            dialer,
+            nodes: NodeDirectory::new(dialer, cluster.addresses()),
             cluster: cluster.id().to_vec(),
-            addresses: cluster.addresses(),
             room: self.room.clone(),
             user: self.name.clone(),
             cache: cache.map_err(|error| Failure::local("no cache", error))?,
             quality: QualityLimit::Original,
+            missing_output: MissingOutput::Fail,
             player: PlayerConfig {
                 normalizes: true,
                 output: OutputSpec::Virtual(VirtualSpec { drift_ppm: self.drift_ppm, wav: None }),

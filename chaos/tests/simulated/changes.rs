@@ -6,8 +6,8 @@ use std::collections::VecDeque;
 use std::sync::{Arc, Mutex};
 
 use jam_audio::{
-    ClockStanding, ClockView, OutputSpec, Player, PlayerConfig, PlayerInputs, SampleSource, Sink,
-    SongSource, Trims, VIRTUAL_RATE, VirtualSpec,
+    ClockStanding, ClockView, MissingOutput, OutputSpec, Player, PlayerConfig, PlayerInputs,
+    SampleSource, Sink, SongSource, Trims, VIRTUAL_RATE, VirtualSpec,
 };
 use jam_chaos::history::seed::Stream;
 use jam_chaos::history::{Sound as Heard, Stretch};
@@ -168,7 +168,8 @@ impl Jam {
             sink: Some(Box::new(listening.clone())),
             urgent: false,
         };
-        let player = Player::start(&stage.world(), config, inputs.clone()).expect("a player");
+        let player = Player::start(&stage.world(), config, inputs.clone(), MissingOutput::Fail)
+            .expect("a player");
         let created = EventKind::Created { code: RoomCode::from_random(7), name: "test".into() };
         let at = SharedTime(Flicks::from_nanos(stage.now_ns()).0);
         let room = Room::begin(&Event {

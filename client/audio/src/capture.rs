@@ -18,7 +18,6 @@ const ERROR_PAUSE: Duration = Duration::from_millis(2);
 
 /// Why nothing is captured.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum CaptureError {
     /// No input has this id or name.
     #[error("there is no input '{0}'; `jam live --inputs` lists them")]

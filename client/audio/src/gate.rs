@@ -14,7 +14,6 @@ const FADE_SECS: f32 = 0.05;
 
 /// The interval in which a player is audible. A fade begins at each of its ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Window {
     /// When it fades in.
     pub from: SharedTime,

@@ -76,7 +76,7 @@ pub use channel::Channel;
 pub use cpal_device::{OutputInfo, find as find_output, list_outputs, open_host};
 pub use files::SongFiles;
 pub use gate::Window;
-pub use player::Player;
+pub use player::{MissingOutput, Player};
 pub use resample::{Input, Resampler};
 pub use response::Response;
 pub use ring::CHANNELS;

@@ -52,33 +52,16 @@ const STALL_NS: i64 = 500_000_000;
 
 /// What to do if the output is missing at the start.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum MissingOutput {
+pub enum MissingOutput {
+    /// Return an error.
     Fail,
+    /// Report it in [`PlayerStatus::trouble`], and play once the output appears.
     Wait,
 }
 
 impl Player {
-    /// Opens the output and starts to play.
-    pub fn start(
-        world: &World,
-        config: PlayerConfig,
-        inputs: PlayerInputs,
-    ) -> Result<Self, AudioError> {
-        Self::begin(world, config, inputs, MissingOutput::Fail)
-    }
-
-    /// Like [`Player::start`], but a missing output is only reported in [`PlayerStatus::trouble`],
-    /// and plays once it appears.
-    pub fn start_or_wait(
-        world: &World,
-        config: PlayerConfig,
-        inputs: PlayerInputs,
-    ) -> Result<Self, AudioError> {
-        Self::begin(world, config, inputs, MissingOutput::Wait)
-    }
-
     /// Opens the output and starts the player's thread.
-    fn begin(
+    pub fn start(
         world: &World,
         config: PlayerConfig,
         inputs: PlayerInputs,

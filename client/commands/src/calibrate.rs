@@ -15,8 +15,8 @@ use arc_swap::ArcSwapOption;
 use clap::Args;
 use cpal::traits::DeviceTrait;
 use jam_audio::{
-    AudioError, ClockView, OutputSpec, Player, PlayerConfig, PlayerInputs, Trims, find_output,
-    open_host,
+    AudioError, ClockView, MissingOutput, OutputSpec, Player, PlayerConfig, PlayerInputs, Trims,
+    find_output, open_host,
 };
 use jam_listener::error::Failure;
 use jam_listener::listener::clock::{Clock, ClockConfig};
@@ -195,7 +195,7 @@ impl Calibrator {
             clock: view.clone(),
             songs: Arc::new(Clicks),
         };
-        let player = Player::start(&world, config, inputs)
+        let player = Player::start(&world, config, inputs, MissingOutput::Fail)
             .map_err(|error| Failure::refused(ErrorCode::Audio, error.to_string()))?;
 
         Ok(Self { clock, view, machine, player })

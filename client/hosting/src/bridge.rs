@@ -15,7 +15,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::OptionFuture;
-use jam_audio::{OutputSpec, PlayerConfig, Sink, Trims, VirtualSpec};
+use jam_audio::{MissingOutput, OutputSpec, PlayerConfig, Sink, Trims, VirtualSpec};
 use jam_bridge::{Bridge, State, Status};
 use jam_commands::common::run::{Context, Run};
 use jam_commands::common::view::View;
@@ -239,16 +239,16 @@ fn listen(
     let cache = DiskCache::for_player(cluster.dialer().world(), folder, cache);
 
     let config = ListenerConfig {
-        dialer: cluster.dialer().clone(),
+        nodes: cluster.directory(),
         cluster: cluster.id().to_vec(),
-        addresses: cluster.addresses(),
         room: target.room.clone(),
         user: options.user()?,
         cache: cache.map_err(|error| Failure::local(cache_problem, error))?,
         quality: Default::default(),
         player,
+        missing_output: MissingOutput::Fail,
     };
-    Listener::start_with_directory(config, cluster.directory())
+    Listener::start(config)
 }
 
 fn player(sink: Box<dyn Sink>, ahead_ns: i64, normalizes: bool) -> PlayerConfig {

@@ -39,8 +39,8 @@ use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, Fuse};
 use jam_audio::live::StreamKey;
 use jam_audio::{
-    AudioError, ClockView, Player, PlayerConfig, PlayerInputs, PlayerState, PlayerStatus,
-    SongSource,
+    AudioError, ClockView, MissingOutput, Player, PlayerConfig, PlayerInputs, PlayerState,
+    PlayerStatus, SongSource,
 };
 use jam_link::Address;
 use jam_proto::error_code::ErrorCode;
@@ -63,7 +63,6 @@ use crate::listener::live::{LiveFetcher, RoomRelays};
 use crate::listener::output_claim::{Demand, OutputClaim};
 pub use crate::listener::relay::Relay;
 use crate::listener::wanted::wanted_tracks;
-use crate::net::connection::Dialer;
 use crate::net::connection::nodes::NodeDirectory;
 use crate::net::news::{News, Reporter};
 use crate::print::live::LiveDetails;
@@ -79,14 +78,13 @@ const CALM_POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 /// The settings of a listener.
 pub struct ListenerConfig {
-    /// Connects to nodes, and gives access to the machine.
-    pub dialer: Dialer,
+    /// The known nodes, through which the others are discovered. Its dialer also gives access to
+    /// the machine.
+    pub nodes: Arc<NodeDirectory>,
     /// The cluster's id, from
     /// [`ClusterConnection::id`](crate::net::connection::ClusterConnection::id). Nodes of other
     /// clusters are ignored.
     pub cluster: Vec<u8>,
-    /// The addresses of known nodes. The other nodes are discovered through them.
-    pub addresses: Vec<Address>,
     /// The room to listen to.
     pub room: RoomCode,
     /// The user name under which others see this listener.
@@ -97,6 +95,7 @@ pub struct ListenerConfig {
     pub quality: QualityLimit,
     /// The settings of the player.
     pub player: PlayerConfig,
+    pub missing_output: MissingOutput,
 }
 
 /// Listens until it is stopped. Dropping it ends everything as well, without waiting for the last
@@ -152,32 +151,8 @@ impl Listener {
     /// # Errors
     /// If the output can't be opened, or a thread can't be started.
     pub fn start(config: ListenerConfig) -> Result<Self, Failure> {
-        let nodes = NodeDirectory::new(config.dialer.clone(), config.addresses.clone());
-        Self::start_with_directory(config, nodes)
-    }
-
-    /// As [`Self::start`], with nodes whose roles are already known.
-    pub fn start_with_directory(
-        config: ListenerConfig,
-        nodes: Arc<NodeDirectory>,
-    ) -> Result<Self, Failure> {
-        Self::launch(config, nodes, Player::start)
-    }
-
-    /// As [`Self::start_with_directory`], but an output that does not exist yet is no error.
-    pub fn start_or_wait(
-        config: ListenerConfig,
-        nodes: Arc<NodeDirectory>,
-    ) -> Result<Self, Failure> {
-        Self::launch(config, nodes, Player::start_or_wait)
-    }
-
-    fn launch(
-        config: ListenerConfig,
-        nodes: Arc<NodeDirectory>,
-        start_player: fn(&World, PlayerConfig, PlayerInputs) -> Result<Player, AudioError>,
-    ) -> Result<Self, Failure> {
-        let world = config.dialer.world().clone();
+        let nodes = config.nodes;
+        let world = nodes.dialer().world().clone();
         let (reporter, news) = Reporter::new();
         let room: Arc<ArcSwapOption<Room>> = Arc::default();
         let view: Arc<ArcSwapOption<ClockView>> = Arc::default();
@@ -208,11 +183,11 @@ impl Listener {
             commits,
             way: way.clone(),
             reporter,
-        })
-        .informing(songs.clone());
+            songs: Some(songs.clone()),
+        });
 
         let inputs = PlayerInputs { room: room.clone(), clock: view.clone(), songs: songs.clone() };
-        let player = start_player(&world, config.player, inputs)
+        let player = Player::start(&world, config.player, inputs, config.missing_output)
             .map_err(|error| Failure::refused(ErrorCode::Audio, error.to_string()))?;
 
         let relays =

@@ -34,7 +34,6 @@ use jam_proto::ids::check_user_name;
 use jam_world::system;
 
 use self::known_rooms::KnownRooms;
-use self::value_sources::ValueSources;
 use crate::error::Failure;
 use crate::net::login::Login;
 use crate::print::output::Output;
@@ -111,11 +110,6 @@ pub struct Options {
 }
 
 impl Options {
-    /// Records whether `--room` was typed on the command line.
-    pub fn with_sources(self, sources: &ValueSources) -> Self {
-        Self { is_room_typed: sources.is_typed("default_room"), ..self }
-    }
-
     /// The name that edits are made under.
     pub fn user(&self) -> Result<String, Failure> {
         if let Some(login) = &self.login {

@@ -4,11 +4,11 @@
 //! scrolling lines ([`plain`](crate::plain)).
 
 use futures_util::future::OptionFuture;
-use jam_audio::{Channel, OutputSpec, PlayerConfig, Trims};
+use jam_audio::{Channel, MissingOutput, OutputSpec, PlayerConfig, Trims};
 use jam_listener::error::Failure;
 use jam_listener::listener::output_claim::{Arrival, OutputClaim};
 use jam_listener::listener::speaker::standby::{Assignment, Standby};
-use jam_listener::listener::speaker::{Speaker, Start};
+use jam_listener::listener::speaker::{Speaker, SpeakerConfig, Start};
 use jam_listener::listener::{Listener, ListenerConfig};
 use jam_listener::net::connection::ClusterConnection;
 use jam_listener::offline::source::Downloaded;
@@ -48,7 +48,7 @@ pub enum FirstRoom<'a> {
 
 /// Listens until the time of `--for` is over, or until a key or a signal ends the player. When the
 /// speaker is asked to play another room, it continues there.
-pub async fn join_as(
+pub async fn join(
     options: &Options,
     room: FirstRoom<'_>,
     args: &PlayerArgs,
@@ -297,7 +297,8 @@ impl Session<'_> {
             let room = &assignment.room;
             let cache = self.open_cache()?;
             let config = self.config(&cluster, room, cache, assignment.volume())?;
-            let listener = Listener::start_or_wait(config, cluster.directory())?;
+            let listener =
+                Listener::start(ListenerConfig { missing_output: MissingOutput::Wait, ..config })?;
             self.take_output(listener, room, channel, Arrival::New)
         };
         house::stand_by(&standby, start, self.leave_at, self.output.is_json()).await
@@ -333,15 +334,17 @@ impl Session<'_> {
             volume: f32::from(volume) / 100.0,
             ..player_config(self.spec.clone(), self.args, self.options.trims()?)
         };
+        let missing_output =
+            if self.identity.waits_for_output { MissingOutput::Wait } else { MissingOutput::Fail };
         Ok(ListenerConfig {
-            dialer: cluster.dialer().clone(),
+            nodes: cluster.directory(),
             cluster: cluster.id().to_vec(),
-            addresses: cluster.addresses(),
             room: room.clone(),
             user: self.user.to_string(),
             cache,
             quality: self.args.quality,
             player,
+            missing_output,
         })
     }
 
@@ -364,18 +367,13 @@ impl Session<'_> {
     ) -> Result<Listening, Failure> {
         let Target { cluster, room, .. } = target;
         let Self { options, args, spec, user, .. } = self;
-        let Identity { id, name, start, is_host, waits_for_output, is_house, .. } = &self.identity;
+        let Identity { id, name, start, is_host, is_house, .. } = &self.identity;
 
         let memory =
             DeviceMemory::open(options, if *is_host { HOST_DEVICE_NAME } else { name }, args)?;
         let remembered = memory.get();
         let config = self.config(cluster, room, cache, remembered.volume)?;
-        let start_listener = if *waits_for_output {
-            Listener::start_or_wait
-        } else {
-            Listener::start_with_directory
-        };
-        let listener = start_listener(config, cluster.directory())?;
+        let listener = Listener::start(config)?;
         let arrival = if self.is_returning { Arrival::Returning } else { Arrival::New };
         let listener = self.take_output(listener, room, remembered.channel, arrival)?;
 
@@ -384,11 +382,13 @@ impl Session<'_> {
         let was_silent = *is_host && remembered.is_silent && *start == Start::Sounding;
         let start = if was_silent { Start::Remote } else { *start };
         let account = options.login.as_ref().filter(|login| !login.saved().reach.as_guest);
-        let mut speaker =
-            account.map(|_| Speaker::new(&listener, *id, name, remembered.volume, start));
-        if *is_house && let Some(speaker) = &mut speaker {
-            speaker.join_house();
-        }
+        let speaker = account.map(|_| {
+            let volume = remembered.volume;
+            Speaker::new(
+                &listener,
+                SpeakerConfig { id: *id, name, volume, start, is_house: *is_house },
+            )
+        });
 
         let is_json = self.output.is_json();
         let has_output = *spec != OutputSpec::None;

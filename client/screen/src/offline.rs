@@ -10,7 +10,8 @@ use std::sync::Arc;
 use arc_swap::ArcSwapOption;
 use jam_audio::clocks::slept_ns;
 use jam_audio::{
-    ClockStanding, ClockView, OutputSpec, Player, PlayerConfig, PlayerInputs, PlayerState,
+    ClockStanding, ClockView, MissingOutput, OutputSpec, Player, PlayerConfig, PlayerInputs,
+    PlayerState,
 };
 use jam_listener::error::Failure;
 use jam_listener::listener::ListenerSnapshot;
@@ -81,7 +82,7 @@ impl OfflinePlayer {
         let has_output = config.output != OutputSpec::None;
         let plays = if has_output { Some(PlayCounter::new(&downloaded.store)?) } else { None };
         let episodes = Episodes::new(&downloaded.store);
-        let player = Player::start_or_wait(&world, config, inputs.clone())
+        let player = Player::start(&world, config, inputs.clone(), MissingOutput::Wait)
             .map_err(|error| Failure::refused(ErrorCode::Audio, error.to_string()))?;
 
         let mut this = Self {

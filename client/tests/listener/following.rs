@@ -188,6 +188,7 @@ async fn a_room_is_followed_through_lost_connections_without_gap_repeat_or_rewin
         commits: Arc::default(),
         way: way(),
         reporter,
+        songs: None,
     });
     let following = tokio::spawn(follower.run());
     assert_eq!(revisions_until(&mut news, 9).await, [3, 4, 5, 6, 9]);
@@ -211,6 +212,7 @@ async fn outage(home: Scripted, other: Scripted, is_done: impl Fn() -> bool) -> 
         commits: Arc::default(),
         way: way(),
         reporter,
+        songs: None,
     });
     let done = async {
         let mut poll = tokio::time::interval(std::time::Duration::from_millis(10));
@@ -277,6 +279,7 @@ async fn news_until(
         commits: Arc::new(commits),
         way: way(),
         reporter,
+        songs: None,
     });
 
     let following = tokio::spawn(follower.run());

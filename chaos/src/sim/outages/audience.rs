@@ -3,10 +3,13 @@
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use jam_audio::{OutputSpec, PlayerConfig, PlayerState, PlayerStatus, Trims, VirtualSpec};
+use jam_audio::{
+    MissingOutput, OutputSpec, PlayerConfig, PlayerState, PlayerStatus, Trims, VirtualSpec,
+};
 use jam_link::{Address, Bearer};
 use jam_listener::error::Failure;
 use jam_listener::listener::{Listener, ListenerConfig, ListenerSnapshot};
+use jam_listener::net::connection::nodes::NodeDirectory;
 use jam_listener::net::connection::{ClusterConnection, Dialer};
 use jam_listener::net::session::Session;
 use jam_listener::songs::disk::DiskCache;
@@ -156,13 +159,13 @@ impl ListenerProbe {
         let cluster = connect(world, context).await?;
         let cache = DiskCache::open(world, context.home.join("songs"), CACHE_BYTES);
         let mut listener = Listener::start(ListenerConfig {
-            dialer: cluster.dialer().clone(),
+            nodes: NodeDirectory::new(cluster.dialer().clone(), cluster.addresses()),
             cluster: cluster.id().to_vec(),
-            addresses: cluster.addresses(),
             room: context.rooms[0].clone(),
             user: name.to_owned(),
             cache: cache.map_err(|error| Failure::local("no cache", error))?,
             quality: QualityLimit::Original,
+            missing_output: MissingOutput::Fail,
             player,
         })?;
 

@@ -4,9 +4,10 @@
 use std::time::Duration;
 
 use futures_util::future::{FutureExt, join, select_all};
-use jam_audio::{OutputSpec, PlayerConfig, Trims};
-use jam_listener::listener::speaker::{Speaker, Start};
+use jam_audio::{MissingOutput, OutputSpec, PlayerConfig, Trims};
+use jam_listener::listener::speaker::{Speaker, SpeakerConfig, Start};
 use jam_listener::listener::{Listener, ListenerConfig};
+use jam_listener::net::connection::nodes::NodeDirectory;
 use jam_listener::songs::disk::DiskCache;
 use jam_listener::songs::quality::QualityLimit;
 use jam_proto::wire::v1 as wire;
@@ -121,14 +122,14 @@ impl Account {
         let folder = self.context.home.join(format!("lou{number}"));
 
         let listener = Listener::start(ListenerConfig {
-            dialer: dialer.clone(),
+            nodes: NodeDirectory::new(dialer.clone(), self.nodes.all().to_vec()),
             cluster: cluster.to_vec(),
-            addresses: self.nodes.all().to_vec(),
             room: self.room.clone(),
             user: NAME.into(),
             cache: DiskCache::open(dialer.world(), folder, CACHE_BYTES)
                 .expect("this disk has no faults"),
             quality: QualityLimit::Original,
+            missing_output: MissingOutput::Fail,
             player: PlayerConfig {
                 output: OutputSpec::None,
                 host: None,
@@ -145,7 +146,14 @@ impl Account {
 
         let start = if number == 0 { Start::Sounding } else { Start::Silent };
         let default_name = "";
-        let speaker = Speaker::new(&listener, number, default_name, FULL_VOLUME, start);
+        let config = SpeakerConfig {
+            id: number,
+            name: default_name,
+            volume: FULL_VOLUME,
+            start,
+            is_house: false,
+        };
+        let speaker = Speaker::new(&listener, config);
         Device { listener, speaker }
     }
 }

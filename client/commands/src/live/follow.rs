@@ -59,6 +59,7 @@ impl FollowedRoom {
             commits: Arc::default(),
             way,
             reporter,
+            songs: None,
         });
         let mut followed = Self { room, following: follower.run().boxed().fuse(), news };
 

@@ -121,6 +121,7 @@ async fn follow_room(
         // Nothing is played here, so nothing reads the measured network delay.
         way: Arc::new(Way::new(cluster.dialer().world().clock.clone(), Arc::default())),
         reporter,
+        songs: None,
     });
 
     let waiter = Waiter { awaited, room, clock, deadline, news };

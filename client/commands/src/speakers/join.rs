@@ -7,7 +7,7 @@ use jam_listener::options::RoomArg;
 use jam_listener::options::player_args::{ChannelArg, PlayerArgs};
 use jam_listener::options::value_sources::ValueSources;
 use jam_screen::device::Identity;
-use jam_screen::join::{FirstRoom, join_as};
+use jam_screen::join::{FirstRoom, join};
 
 use super::player::speaker_name;
 use crate::common::run::{Context, Run};
@@ -36,7 +36,7 @@ impl Run for JoinArgs {
 
         let room = FirstRoom::Named(self.room.word());
         let identity = Identity::new(speaker_name(options, "jam join"), Start::Sounding);
-        join_as(options, room, &self.player, identity, context.screen, context.output()).await
+        join(options, room, &self.player, identity, context.screen, context.output()).await
     }
 
     fn changes_something(&self) -> bool {

@@ -11,7 +11,7 @@ use jam_proto::ids::{RoomCode, check_text};
 use jam_proto::limits::USER_NAME_BYTES_MAX;
 use jam_screen::commands::Commands;
 use jam_screen::device::Identity;
-use jam_screen::join::{FirstRoom, join_as};
+use jam_screen::join::{FirstRoom, join};
 
 #[derive(Args, Debug)]
 pub(super) struct SpeakerArgs {
@@ -58,7 +58,7 @@ pub(super) async fn play(
     };
 
     let room = FirstRoom::Found(target);
-    join_as(options, room, &speaker.player, identity, commands, options.output()).await
+    join(options, room, &speaker.player, identity, commands, options.output()).await
 }
 
 /// The default name of a speaker. It is `None`, which means the name of the login, unless

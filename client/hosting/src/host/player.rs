@@ -17,7 +17,7 @@ use jam_proto::ids::RoomCode;
 use jam_proto::people::Denial;
 use jam_screen::commands::Commands;
 use jam_screen::device::Identity;
-use jam_screen::join::{FirstRoom, join_as};
+use jam_screen::join::{FirstRoom, join};
 use jam_screen::signals::EndSignals;
 use jam_world::system;
 use serde_json::json;
@@ -313,7 +313,7 @@ async fn play(
 
         let identity = Identity::of_host(speaker, waits_for_output);
         let room = FirstRoom::Named(Some(&code));
-        join_as(user, room, &args, identity, commands, user.output()).await
+        join(user, room, &args, identity, commands, user.output()).await
     };
 
     // The flag is `waits_for_output`.

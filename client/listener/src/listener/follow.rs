@@ -69,6 +69,9 @@ pub struct FollowConfig {
     pub way: Arc<Way>,
     /// Receives news of the room and of the connection.
     pub reporter: Reporter,
+    /// The cache that a player reads, if there is one. It is told when the current song gets
+    /// another track.
+    pub songs: Option<Arc<SongCache>>,
 }
 
 /// The node that sends the room.
@@ -91,8 +94,6 @@ pub struct Follower {
     last: Option<Address>,
     /// Whether it has been reported that the followed node is outdated and no other is better.
     reported_outdated: bool,
-    /// The cache that a player reads, if there is one.
-    songs: Option<Arc<SongCache>>,
 }
 
 impl Follower {
@@ -104,18 +105,12 @@ impl Follower {
             was_following: false,
             last: None,
             reported_outdated: false,
-            songs: None,
         }
-    }
-
-    /// Makes it tell a cache when the current song gets another track.
-    pub(crate) fn informing(self, songs: Arc<SongCache>) -> Self {
-        Self { songs: Some(songs), ..self }
     }
 
     /// Makes a new state of the room visible.
     fn publish(&self, room: Option<Room>) {
-        if let Some(songs) = &self.songs
+        if let Some(songs) = &self.config.songs
             && let Some(before) = self.config.room.load().as_deref()
             && let Some(after) = &room
             && let Some(Replaced { old, new }) = Replaced::between(before, after)

@@ -37,7 +37,6 @@ const RESUME_WITHIN: Duration = Duration::from_secs(10);
 
 /// How a speaker begins.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Start {
     /// It plays at once, whatever the other speakers do.
     Sounding,
@@ -53,6 +52,18 @@ pub enum Start {
     /// It is silent, like a speaker that has handed playback over. It takes over if its owner later
     /// starts the music and no other speaker plays.
     Remote,
+}
+
+pub struct SpeakerConfig<'a> {
+    /// It must be random.
+    pub id: u64,
+    /// An empty name stands for the name of the login.
+    pub name: &'a str,
+    /// The volume with which the listener was started.
+    pub volume: u8,
+    pub start: Start,
+    /// Whether it is offered as a house speaker.
+    pub is_house: bool,
 }
 
 /// A finished call.
@@ -83,9 +94,9 @@ pub struct Speaker {
 }
 
 impl Speaker {
-    /// Creates the speaker of a listener that was just started with `volume`. `id` must be random.
-    /// An empty `name` stands for the name of the login.
-    pub fn new(listener: &Listener, id: u64, name: &str, volume: u8, start: Start) -> Self {
+    /// Creates the speaker of a listener that was just started.
+    pub fn new(listener: &Listener, config: SpeakerConfig) -> Self {
+        let SpeakerConfig { id, name, volume, start, is_house } = config;
         let mut handoff = Handoff::new(wire::AttachSpeakerRequest {
             speaker: format!("{id:016x}"),
             name: name.to_owned(),
@@ -93,6 +104,7 @@ impl Speaker {
             sounds: start == Start::Sounding,
             stays_silent: start == Start::Silent,
             volume: volume.into(),
+            is_house,
             ..Default::default()
         });
         if let Start::Taking { also } = start {
@@ -117,14 +129,16 @@ impl Speaker {
         }
     }
 
-    /// Offers it as a house speaker. Call this before the first step.
-    pub fn join_house(&mut self) {
-        self.handoff.own.is_house = true;
-    }
-
     /// The speaker of a listener that was just started for an assignment.
     fn away(listener: &Listener, standby: &Standby, assignment: &Assignment) -> Self {
-        let mut speaker = Self::new(listener, 0, "", assignment.volume(), Start::Silent);
+        let config = SpeakerConfig {
+            id: 0,
+            name: "",
+            volume: assignment.volume(),
+            start: Start::Silent,
+            is_house: false,
+        };
+        let mut speaker = Self::new(listener, config);
         let room = assignment.room.to_string();
         let volume = assignment.row.volume;
         speaker.handoff.own = wire::AttachSpeakerRequest { room, volume, ..standby.own.clone() };

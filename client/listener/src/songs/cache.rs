@@ -23,7 +23,7 @@ use super::disk::DiskCache;
 use super::downloads::Downloads;
 use super::fetch::{FetchError, Fetcher};
 use super::local::{LocalSong, LocalSongs};
-use super::plan::{FetchJob, TrackState, WantedTrack, before_awaited_rendition, plan_with_window};
+use super::plan::{FetchJob, TrackState, WantedTrack, before_awaited_rendition, plan};
 use super::quality::{BitrateSelector, QualityLimit};
 use super::track_source::{SegmentReader, TrackSource};
 use super::window::Window;
@@ -242,7 +242,7 @@ impl SongCache {
             bytes_max = bytes_max.min(MEMORY_BYTES_MAX);
         }
 
-        let (jobs, window) = plan_with_window(wanted_tracks, &known, running, quality, bytes_max);
+        let (jobs, window) = plan(wanted_tracks, &known, running, quality, bytes_max);
         self.window.store(Arc::new(window));
         jobs
     }

@@ -81,19 +81,9 @@ struct Stretch<'a> {
 /// The next jobs, the most urgent first, without those that are `running`. `quality` gives the
 /// quality at which a song is fetched. `bytes_max` limits the segments of all songs, unless the
 /// next few seconds need more.
-pub fn plan(
-    wanted_tracks: &[WantedTrack],
-    known: &BTreeMap<TrackId, TrackState>,
-    running: &BTreeSet<FetchJob>,
-    quality: impl Fn(&TrackId) -> Quality,
-    bytes_max: u64,
-) -> Vec<FetchJob> {
-    let (jobs, _) = plan_with_window(wanted_tracks, known, running, quality, bytes_max);
-    jobs
-}
-
-/// As [`plan`], and the segments that must not be evicted meanwhile.
-pub(super) fn plan_with_window(
+///
+/// It also returns the segments that must not be evicted meanwhile.
+pub(super) fn plan(
     wanted_tracks: &[WantedTrack],
     known: &BTreeMap<TrackId, TrackState>,
     running: &BTreeSet<FetchJob>,

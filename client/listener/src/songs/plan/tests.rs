@@ -65,7 +65,7 @@ fn carry_out(
 ) -> Vec<FetchJob> {
     let mut order = Vec::new();
     loop {
-        let jobs = plan(wanted_tracks, known, &BTreeSet::new(), |_| quality, u64::MAX);
+        let (jobs, _) = plan(wanted_tracks, known, &BTreeSet::new(), |_| quality, u64::MAX);
         let Some(first) = jobs.first().copied() else { return order };
         let FetchJob::Segment(track, quality, index) = first else { panic!("{first:?}") };
         known[&track].song.rendition(quality).expect("it is here").set_ready(index, true);
@@ -124,7 +124,7 @@ fn manifests_come_before_segments_and_the_cache_is_not_overrun() {
     known.get_mut(&track(1)).expect("known").song.remove(SMALL);
     known.get_mut(&track(2)).expect("known").offers.clear();
 
-    let planned = plan(&wanted_tracks, &known, &BTreeSet::new(), |_| SMALL, 0);
+    let (planned, _) = plan(&wanted_tracks, &known, &BTreeSet::new(), |_| SMALL, 0);
     assert_eq!(
         planned,
         [FetchJob::Manifest(track(1), SMALL), FetchJob::Manifest(track(2), Quality::Original)]
@@ -139,7 +139,7 @@ fn a_better_quality_replaces_what_is_not_due_soon_and_nothing_is_fetched_twice()
     assert_eq!(plan(&wanted_tracks, &known, &BTreeSet::new(), |_| SMALL, u64::MAX), []);
 
     let running = BTreeSet::from([FetchJob::Segment(track(1), SMALL, 3)]);
-    let better = plan(&wanted_tracks, &known, &running, |_| Quality::Original, u64::MAX);
+    let (better, _) = plan(&wanted_tracks, &known, &running, |_| Quality::Original, u64::MAX);
     let due = [2, 4, 5].map(|index| FetchJob::Segment(track(1), Quality::Original, index));
     assert_eq!(better, due);
 
@@ -159,13 +159,8 @@ fn settle(
     let bytes_max = segments_max * u64::from(original(&track(1)).manifest.segments()[0].bytes);
 
     loop {
-        let (jobs, window) = plan_with_window(
-            wanted_tracks,
-            known,
-            &BTreeSet::new(),
-            |_| Quality::Original,
-            bytes_max,
-        );
+        let (jobs, window) =
+            plan(wanted_tracks, known, &BTreeSet::new(), |_| Quality::Original, bytes_max);
         for state in known.values() {
             window.release_others(&state.song);
         }
@@ -221,7 +216,8 @@ fn a_copy_that_is_longer_than_its_provisional_track_is_planned_at_once() {
     let jobs = |offers: &[Offer]| {
         let state = TrackState { song: song.clone(), offers: offers.to_vec() };
         let known = BTreeMap::from([(track(2), state)]);
-        plan(&copy, &known, &BTreeSet::new(), |_| Quality::Original, u64::MAX)
+        let (jobs, _) = plan(&copy, &known, &BTreeSet::new(), |_| Quality::Original, u64::MAX);
+        jobs
     };
     assert_eq!(jobs(&[]), [FetchJob::Manifest(track(2), Quality::Original)]);
     assert!(jobs(&OFFERS).is_empty());
