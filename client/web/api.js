@@ -81,19 +81,18 @@
  * @property {Span[]} spans
  * @property {Entry[]} entries The current one first.
  * @property {number} entries_total
- * @property {NowPlaying | null} [now_playing] An older node sends none.
+ * @property {NowPlaying | null} [now_playing]
  * @property {{by: Person[], needed: number}} votes
- * @property {{id: string, title: string, title_kind?: string, shuffle: boolean, entries: number[]} | null} [list] An
- *   older node sends none.
+ * @property {{id: string, title: string, title_kind?: string, shuffle: boolean, entries: number[]} | null} [list]
  * @property {string} repeat
  * @property {Record<string, string>} settings
  * @property {{person: Person, role: string, is_wall?: boolean}[]} members
  * @property {Action | null} last_action
  * @property {Action | null} stopped
- * @property {boolean} [from_list] The current song came from a list, which may have ended. An older node does not say.
- * @property {boolean} [requests_closed] The last song was called. An older node does not say.
+ * @property {boolean} [from_list] The current song came from a list, which may have ended.
+ * @property {boolean} [requests_closed] The last song was called.
  * @property {number | null} [recap_unix]
- * @property {Live | null} [live] An older node sends none.
+ * @property {Live | null} [live]
  * @property {{name: string, problem: string, at_ns: number} | null} [live_failure] The last live sound that ended by itself.
  * @property {{entry: number, failure: 'damaged' | 'offline'}} [cut_short] The last song ended early, because it could not be copied.
  */

@@ -41,8 +41,7 @@ export type NodeReport = {
   songs_missing: number;
   stall: string | null;
   store_problem: string | null;
-  /** An older node leaves this out. */
-  overdue_backups?: OverdueBackup[];
+  overdue_backups: OverdueBackup[];
   disk: {
     free_bytes: number;
     is_full: boolean;
@@ -57,7 +56,6 @@ export type Installation = {
   version: string;
   system: string;
   setup: 'manual' | 'founder' | 'joined';
-  needs_founder?: boolean;
   folders: string[];
   has_subsonic: boolean;
   backup_every_secs: number | null;
@@ -147,20 +145,18 @@ export type ImportPreview = {
     records: ImportedRecord[];
     missing: { kind: string; title: string; artist: string }[];
     replaces: boolean;
-    /** A node of an earlier release sends neither of these. */
-    found?: number;
-    changes?: { added: number; updated: number; dropped: { title: string; artist: string }[] };
+    found: number;
+    changes: { added: number; updated: number; dropped: { title: string; artist: string }[] };
   } | null;
 };
 
-/** A node of an earlier release sends only the first two fields. */
 export type Exported = {
   text: string;
   left_out: number;
-  left_out_names?: string[];
-  sources?: string[];
-  unplaced_sources?: string[];
-  tickets?: number;
+  left_out_names: string[];
+  sources: string[];
+  unplaced_sources: string[];
+  tickets: number;
 };
 
 export type Routes = { [Name in Method as `/web/api/${Name}`]: Services[Name] } & {

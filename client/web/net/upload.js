@@ -24,8 +24,8 @@ const PIECE_BYTES = 1_000_000;
 const TRIES = 6;
 const RETRY_MS = 500;
 /**
- * How long a request may make no progress. A node may let an upload wait a minute for its turn, and an older node
- * decodes all of a song before it answers.
+ * How long a request may make no progress. A node may let an upload wait a minute for its turn, and checks the
+ * song before it answers.
  */
 const TIMEOUT_MS = { sending: 70_000, checking: 180_000 };
 /** A file's name may have 300 bytes, and a character has up to four. */

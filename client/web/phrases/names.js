@@ -35,7 +35,6 @@ export const NAMES = {
   weekly_mix: () => t('Weekly mix'),
   new_arrivals: () => t('New arrivals'),
   all_songs: () => t('All songs'),
-  all_songs_filtered: ({ filters }) => t('All songs ({{filters}})', { filters }),
   liked_songs: () => t('Liked songs'),
 
   // Titles around another title

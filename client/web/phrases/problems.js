@@ -156,7 +156,6 @@ export const PROBLEMS = {
     t('Without node {{node}}, no majority would answer; start the others first.', { node }),
   copying_songs: ({ node }) =>
     t('Node {{node}} is still copying songs, so nothing was changed. Try again shortly.', { node }),
-  crossfade_needs_level: () => t('Crossfade is not available until the host has finished upgrading all servers.'),
   unknown_host: () =>
     t('This node does not know this host name. Use its IP address, or start it with {{flag}}.', {
       flag: '--public-url',

@@ -31,7 +31,7 @@ export function effectsOfForgetting({ items, missing, copied, set_aside: setAsid
   return paragraph(...sentences);
 }
 
-/** @typedef {{setup: string, needs_founder?: boolean} | null | undefined} Setup */
+/** @typedef {{setup: string} | null | undefined} Setup */
 
 /**
  * @param {{node: number, is_hosts?: boolean}} machine
@@ -46,11 +46,5 @@ export function effectsOfRemoval({ node, is_hosts: isHosts }, installation) {
     return paragraph(always, t('If it came by “{{command}}”, its links end and its account is locked.', { command }));
   }
 
-  const password = t('If somebody else has it now, change the host’s password.');
-  if (installation?.needs_founder === false) return paragraph(always, password);
-  return paragraph(
-    always,
-    password,
-    t('If it founded the cluster, no machine can join until all others are upgraded.'),
-  );
+  return paragraph(always, t('If somebody else has it now, change the host’s password.'));
 }

@@ -15,10 +15,7 @@ export function countOthers(total, members, ownId) {
 
 /**
  * How many people are at a party, including those whose phones are in their pockets. A person with several devices
- * counts once. An older node counts only devices, so there each device that is not listed counts as a person.
+ * counts once.
  * @param {import('../api.js').Here} [here]
  */
-export function headcount({ total, people, away = 0, listeners } = { total: 0, listeners: [] }) {
-  const connected = people || total - listeners.length + new Set(listeners.map(({ user }) => user)).size;
-  return connected + away;
-}
+export const headcount = (here) => (here?.people ?? 0) + (here?.away ?? 0);

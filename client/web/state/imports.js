@@ -80,13 +80,13 @@ export function partsOf({ songs, lists, smart, ratings }) {
   if (smart) parts.push(newPart(smart.request.name ?? '', [smart.request.playlist ? 'update' : 'new'], { smart }));
 
   if (ratings) {
-    const { records, missing, replaces, changes, found = records.length } = ratings;
+    const { missing, changes, found } = ratings;
     const part = newPart(t('Stars, ratings and play counts'), found > 0 ? ['ratings'] : [], {
       ratings,
       missing,
     });
-    // Nothing is removed unasked. A node of an earlier release replaces the whole last import.
-    const removes = changes ? changes.dropped.length > 0 : replaces;
+    // Nothing is removed unasked.
+    const removes = changes.dropped.length > 0;
     parts.push(removes ? { ...part, choice: 'skip' } : part);
   }
   return parts;

@@ -1,6 +1,6 @@
 // The terms of the link that replaces those which a ban has ended. Pure.
 
-/** The default of `jam invite`. An older cluster does not report how many uses were left. */
+/** The default of `jam invite`. It replaces a link that had no uses left. */
 const DEFAULT_USES = 100;
 export const HOUR_SECS = 3600;
 /** A link can be valid for at most 90 days. */

@@ -7,7 +7,7 @@ import { sound } from './sound.js';
 
 /** A title has 300 bytes at most. */
 const TITLE_CHARS_MAX = 75;
-/** After a failure. A cluster refuses the report until its upgrade is complete. */
+/** After a failure. */
 const RETRY_MS = { later: 2_000, refused: 600_000 };
 
 export function reportLocalTitle() {
@@ -15,8 +15,7 @@ export function reportLocalTitle() {
   events.addEventListener('tick', async () => {
     const { speaker } = sound;
     const row = speaker?.list.find(({ id }) => id === speaker.id);
-    // An older node has no such field.
-    if (!speaker || row?.local_title === undefined || performance.now() < dueMs) return;
+    if (!speaker || !row || performance.now() < dueMs) return;
 
     if (row.is_asked_to_stop_local && decks.local?.isPlaying) decks.local.toggle();
     const title = currentTitle();

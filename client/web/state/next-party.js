@@ -20,13 +20,9 @@ export const speakersOfRoom = () =>
 
 /** What closing this room would delete of its schedule, unless that is nothing. It rejects if that is not known. */
 export async function scheduleOfRoom() {
-  const schedule = await rpc('Schedule/Show', { room: visit.code }).catch((failure) => {
-    // Below feature level 17, no room has a schedule.
-    if (failure.code === 'level_needed') return null;
-    throw failure;
-  });
-  if (schedule?.keeps_times) schedule.times = [];
-  return schedule?.times.length || schedule?.announcements.length || schedule?.wall_text ? schedule : null;
+  const schedule = await rpc('Schedule/Show', { room: visit.code });
+  if (schedule.keeps_times) schedule.times = [];
+  return schedule.times.length || schedule.announcements.length || schedule.wall_text ? schedule : null;
 }
 
 /**

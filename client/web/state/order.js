@@ -3,7 +3,7 @@
 
 import { duration } from '../ui/format.js';
 import { plural, t } from '../ui/language.js';
-import { changed, nodes, rpc, watch } from './app.js';
+import { changed, rpc, watch } from './app.js';
 import { asRow } from './catalog.js';
 import { connectedRoom } from './commands.js';
 import { isAnnouncement } from './playing.js';
@@ -11,7 +11,7 @@ import { rpcWhenPrepared } from './preparing.js';
 import { currentForMs, startOf } from './starts.js';
 import { visit } from './visit.js';
 
-/** @import {Entry, Failure} from '../api.js' */
+/** @import {Entry} from '../api.js' */
 /** @import {OrderPage, OrderRow} from '../wire.js' */
 
 /**
@@ -21,8 +21,8 @@ import { visit } from './visit.js';
 
 /**
  * A page of the order. Unless `isWhole` is set, it has only the queued entries.
- * @typedef {Omit<OrderPage, 'revision' | 'current' | 'rows' | 'removed' | 'requests_closed'>
- *   & {rows: Waiting[], isWhole: boolean}} Order
+ * @typedef {Omit<OrderPage, 'revision' | 'current' | 'rows' | 'removed' | 'requests_closed'
+ *   | 'can_restore_requests' | 'can_restore_lists'> & {rows: Waiting[], isWhole: boolean}} Order
  */
 
 const ROWS = { near: 20, max: 500 };
@@ -89,7 +89,7 @@ export function showOrder(offset = 0, limit = ROWS.near) {
  */
 async function load(offset, limit) {
   try {
-    if (!isLost()) return (await loadWhole(offset, limit)) ?? (await loadEntries(offset, limit));
+    if (visit.state && !isLost()) return await loadWhole(offset, limit, visit.state.revision);
   } catch {
     retryLater();
   }
@@ -97,51 +97,17 @@ async function load(offset, limit) {
 }
 
 /**
- * Resolves with null below feature level 12.
  * @param {number} offset
  * @param {number} limit
- * @returns {Promise<Order | null>}
+ * @param {number} revision The room's revision. An older page is fetched again later.
+ * @returns {Promise<Order>}
  */
-async function loadWhole(offset, limit) {
-  const { state, code } = visit;
-  // An older node has neither the field nor the route.
-  if (state?.list === undefined) return null;
+async function loadWhole(offset, limit, revision) {
+  const page = await rpc('Order/Show', { room: visit.code, offset, limit });
+  if (page.revision < revision) retryLater();
 
-  const page = await rpc('Order/Show', { room: code, offset, limit }).catch(nullIfLevelNeeded);
-  if (!page) return null;
-
-  if (page.revision < state.revision) retryLater();
   const rows = page.rows.map((row, index) => ({ ...row, at: offset + index }));
   return { ...page, rows, isWhole: true };
-}
-
-/** @param {Failure} failure */
-export function nullIfLevelNeeded(failure) {
-  if (failure.code === 'level_needed') return null;
-  throw failure;
-}
-
-/**
- * @param {number} offset
- * @param {number} limit
- */
-async function loadEntries(offset, limit) {
-  const { state, code, current } = visit;
-  if (!state || state.entries_total === state.entries.length) return knownEntries(offset, limit);
-
-  // The node's queue begins with the current song, which the order leaves out.
-  const { entries, total } = await nodes.post('/web/queue', { room: code, offset: offset + 1 });
-  const firstMs = (entries[0]?.before_ms ?? 0) - (current?.length_ms ?? 0);
-  return ofEntries(entries.slice(0, limit), offset, total - 1, firstMs);
-}
-
-/**
- * @param {number} offset
- * @param {number} limit
- */
-function knownEntries(offset, limit) {
-  const order = ofEntries(visit.entries.slice(1), 0, visit.entries.length - 1, 0);
-  return { ...order, rows: order.rows.slice(offset, offset + limit) };
 }
 
 /** @param {Entry} entry */
@@ -151,23 +117,21 @@ function sectionOf({ entry, added_by: by }) {
 }
 
 /**
- * Makes an order of queued entries alone.
- * @param {Entry[]} entries
+ * Makes a page of the queued entries alone.
  * @param {number} offset
- * @param {number} total
- * @param {number} firstMs The time from the end of the current song to the first entry.
+ * @param {number} limit
  * @returns {Order}
  */
-function ofEntries(entries, offset, total, firstMs) {
-  let endMs = firstMs;
-  const rows = entries.map((entry, index) => {
+function knownEntries(offset, limit) {
+  let endMs = 0;
+  const rows = visit.entries.slice(1).map((entry, index) => {
     const { added_by: by } = entry;
     const section = sectionOf(entry);
     const afterMs = endMs;
     endMs += currentForMs(entry, visit.state?.spans);
     return {
       row: `${entry.entry}`,
-      at: offset + index,
+      at: index,
       section,
       entry: entry.entry,
       song: asRow(entry),
@@ -188,18 +152,15 @@ function ofEntries(entries, offset, total, firstMs) {
     };
   });
 
-  const requests = Math.max(0, total);
   return {
-    rows,
-    requests,
+    rows: rows.slice(offset, offset + limit),
+    requests: rows.length,
     from_list: 0,
     picks: 0,
     list: null,
     radio: '',
     radio_kind: '',
     can_undo_clear: false,
-    can_restore_requests: false,
-    can_restore_lists: false,
     wall_text: '',
     missed_times: 0,
     last_miss: null,
@@ -241,8 +202,8 @@ export async function editOrder(action, row = '', before = '', undoes = 0) {
  * @param {string} id
  */
 export async function restorableGroup(id) {
-  const { rows, requests, can_restore_requests: canRestore } = await showOrder(0, ROWS.max);
-  if (!canRestore || requests > rows.length) return [];
+  const { rows, requests, isWhole } = await showOrder(0, ROWS.max);
+  if (!isWhole || requests > rows.length) return [];
 
   const group = rows.find(({ row }) => row === id)?.group;
   if (!group) return [];

@@ -44,8 +44,7 @@ export function playingOf(state, current) {
 }
 
 /**
- * Stands in for a node that is lost, or too old to send `now_playing`. A new kind of sound
- * needs no case here: while the node is lost, it shows as a song.
+ * Stands in for a node that is lost. A new kind of sound needs no case here, and then shows as a song.
  * @param {Live | null} live
  * @param {Entry | null} current
  * @returns {NowPlaying | null}

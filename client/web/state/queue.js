@@ -21,7 +21,7 @@ import { visit } from './visit.js';
 export const titleOf = ({ song }) => shownTitle(song) || t('Hidden song');
 
 /**
- * Below feature level 12 a row's id is its entry number, and only commands work.
+ * In an order that could not be fetched, a row's id is its entry number, and commands edit it.
  * @param {'play' | 'remove' | 'move'} action
  * @param {string} row
  */
@@ -47,16 +47,14 @@ export async function remove(row, follower) {
   const song = await resolve(row.song);
   // Somebody else's upload is deleted with its entry.
   const isLost = !song.id || (!!nodes.person && song.id.startsWith('track-') && !row.own);
-  const restoresRequests = (await showOrder()).can_restore_requests;
   await edit('remove', row.row);
 
-  // Below feature level 14, the song can only be requested again.
   const requestAgain = async () => {
     const { entry } = await enqueue(song);
     if (follower && visit.may('move')) await edit('move', `${entry}`, follower.row);
   };
   // A row that is known only by its entry number cannot be restored.
-  const isRestorable = !Number(row.row) && (row.section === 'list' || (row.section === 'request' && restoresRequests));
+  const isRestorable = !Number(row.row) && ['list', 'request'].includes(row.section);
 
   const text = t('Removed {{title}}', { title: titleOf(row) });
   if (isRestorable) {
@@ -79,7 +77,6 @@ export async function move(row, before, follower) {
   const to = before.at > row.at ? before.at - 1 : before.at;
   if (to === row.at) return;
 
-  const restoresLists = (await showOrder()).can_restore_lists;
   await edit('move', row.row, before.row);
 
   const moveBack = () =>
@@ -87,7 +84,7 @@ export async function move(row, before, follower) {
   const undo =
     before.section === row.section
       ? row.section !== 'pick' && inThisRoom(moveBack)
-      : row.section === 'list' && restoresLists && inThisRoom(() => editOrder('restore', row.row));
+      : row.section === 'list' && !Number(row.row) && inThisRoom(() => editOrder('restore', row.row));
   toast(t('{{title}} is number {{position}} now', { title: titleOf(row), position: to + 1 }), undo);
 }
 

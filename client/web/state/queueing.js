@@ -9,7 +9,7 @@ import { resolve } from './catalog.js';
 import { command, control } from './commands.js';
 import { listTitle, rowTitle } from './list-titles.js';
 import { ensureRoom } from './new-room.js';
-import { editOrder, findRequest, nullIfLevelNeeded, restorableGroup, showOrder } from './order.js';
+import { editOrder, findRequest, restorableGroup, showOrder } from './order.js';
 import { rpcWhenPrepared } from './preparing.js';
 import { isSameRecording } from './same-song.js';
 import { noteEdit } from './undo.js';
@@ -175,8 +175,7 @@ async function playAmong(song, { title, songs, index }) {
 
   const list = { type: 'list', id: '', title: [...title.replace(/\p{Cc}/gu, ' ')].slice(0, TITLE_CHARS_MAX).join('') };
   const chosen = { ids: known.map((row) => row.id), title: list.title, first_entry: known.indexOf(first) + 1 };
-  const reply = await enqueue(list, { when: 'now', ...chosen }).catch(nullIfLevelNeeded);
-  if (!reply) return false;
+  const reply = await enqueue(list, { when: 'now', ...chosen });
 
   const limit = plural(known.length, 'limited to {{count}} song', 'limited to {{count}} songs');
   announce({ title: list.title, ...reply }, true, total > rows.length ? limit : '');

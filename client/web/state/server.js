@@ -78,7 +78,7 @@ export function secondFolderProblem(installation) {
  * @param {NodeReport[]} reports
  */
 export const overdueBackups = (reports) =>
-  reports.flatMap(({ node, overdue_backups: backups = [] }) => backups.map((backup) => overdueWarning(node, backup)));
+  reports.flatMap(({ node, overdue_backups: backups }) => backups.map((backup) => overdueWarning(node, backup)));
 
 /**
  * @param {number} node

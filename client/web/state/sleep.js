@@ -33,13 +33,8 @@ export async function setSleep(minutes) {
   const { speaker } = sound;
   const action = remoteAction() ?? (minutes === 'song' && isOwnFadingRoom() ? 'pause' : null);
   if (minutes && action && speaker) {
-    try {
-      await speaker.setSleep(visit.code, minutes === 'song' ? 0 : 60 * minutes, action === 'mute');
-      return setPageTimer(null);
-    } catch (failure) {
-      // Until the cluster's upgrade is complete, the page keeps the timer.
-      if (/** @type {import('../api.js').Failure} */ (failure).code !== 'level_needed') throw failure;
-    }
+    await speaker.setSleep(visit.code, minutes === 'song' ? 0 : 60 * minutes, action === 'mute');
+    return setPageTimer(null);
   }
 
   setPageTimer(minutes);

@@ -49,7 +49,7 @@ function backupWarning() {
     const inspected = await rpc('Cluster/Inspect').catch(() => null);
     if (!inspected) return;
 
-    const isOverdue = inspected.reports.some((report) => report.overdue_backups?.length);
+    const isOverdue = inspected.reports.some((report) => report.overdue_backups.length);
     if (!isOverdue) write(warning, '');
     else if (!warning.hasChildNodes()) warning.append(link('/server', '', t('A backup is overdue. See what to do')));
   });

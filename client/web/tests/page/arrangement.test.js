@@ -17,7 +17,7 @@ test('invalid values in the address are ignored', () => {
   assert.deepEqual(parse('rating=1e99&from=2000&to=1990'), parse('rating=5&from=2000'));
 });
 
-test('only what older clusters cannot play is sent as an arrangement, and never a personal order', () => {
+test('only what the log cannot evaluate is sent as an arrangement, and never a personal order', () => {
   assert.deepEqual(toPlacement(parse(''), true), {});
   assert.deepEqual(toPlacement(parse('order=name'), false), { order: 'name', order_seed: 0 });
   assert.equal(toPlacement(parse('order=name'), true).arrangement.order, 'name');

@@ -14,9 +14,8 @@ test('forgetting mentions copies and playlists only if the source has some', () 
 });
 
 test('a removal warns of what the way of joining implies', () => {
-  assert.match(effectsOfRemoval({ node: 1 }, { setup: 'joined', needs_founder: true }), /no machine can join/);
-  assert.doesNotMatch(effectsOfRemoval({ node: 1 }, { setup: 'joined', needs_founder: false }), /join/);
+  assert.match(effectsOfRemoval({ node: 1 }, { setup: 'joined' }), /password/);
   assert.match(effectsOfRemoval({ node: 2 }, { setup: 'founder' }), /account is locked/);
-  assert.match(effectsOfRemoval({ node: 4, is_hosts: true }, { setup: 'joined', needs_founder: false }), /password/);
-  assert.doesNotMatch(effectsOfRemoval({ node: 1 }, { setup: 'manual' }), /join/);
+  assert.match(effectsOfRemoval({ node: 4, is_hosts: true }, { setup: 'joined' }), /password/);
+  assert.doesNotMatch(effectsOfRemoval({ node: 1 }, { setup: 'manual' }), /join|password/);
 });

@@ -45,7 +45,6 @@ test('nothing is concluded before the listeners have arrived', () => {
 
 test('the count of people includes those who are away', () => {
   assert.equal(headcount({ total: 3, people: 2, away: 4, listeners: [] }), 6);
-  assert.equal(headcount({ total: 3, listeners: [{ user: 'Ann' }, { user: 'Ann' }] }), 2);
 });
 
 test('requests belong to a person by id, and only without a login by name', () => {

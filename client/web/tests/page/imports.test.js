@@ -62,11 +62,15 @@ test('likes keep their dates, and leave out what was unliked', async () => {
   );
 });
 
+function ratingsPart(records, dropped) {
+  const ratings = { records, missing: [], replaces: true, found: records.length, changes: { dropped } };
+  return partsOf({ songs: [], lists: [], ratings })[0];
+}
+
 test('records with origins fit their requests, and are left out at first only if they remove something', async () => {
   const origin = { source: 2 ** 47, names: 2 ** 47, foreign_id: 2 ** 47, starred: true, rating: 5, plays: 100 };
   const records = numbers(300).map((index) => ({ id: `song-${index}`, origins: Array(8).fill(origin) }));
-  const partOf = (dropped) =>
-    partsOf({ songs: [], lists: [], ratings: { records, missing: [], replaces: true, changes: { dropped } } })[0];
+  const partOf = (dropped) => ratingsPart(records, dropped);
   assert.deepEqual([partOf([]).choice, partOf([{ title: 'One' }]).choice], ['ratings', 'skip']);
 
   const { calls, rpc } = recorder();
@@ -139,13 +143,10 @@ test('a second import brings back no song that was removed since the first', asy
   assert.deepEqual(again(6, [1, 4, 5]).earlier.add, ids(5));
 });
 
-test('ratings go in batches of one run, and replace an earlier import only if that is chosen', async () => {
+test('ratings go in batches of one run', async () => {
   const records = numbers(700).map((index) => ({ id: `song-${index}`, rating: 3 }));
-  const partOf = (replaces) => partsOf({ songs: [], lists: [], ratings: { records, missing: [], replaces } })[0];
-  assert.equal(partOf(true).choice, 'skip');
-
   const { calls, rpc } = recorder();
-  await savePart(partOf(false), rpc);
+  await savePart(ratingsPart(records, []), rpc);
   assert.deepEqual(
     calls.map(({ batch, last, run }) => `${batch} ${last} ${run === calls[0].run}`),
     ['0 false true', '1 false true', '2 true true'],

@@ -7,8 +7,6 @@ import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 
 const ROOT = fileURLToPath(new URL('../../../..', import.meta.url));
-/** Shorter pieces of a pattern are punctuation and single words, which any source has. */
-const PIECE_CHARS_MIN = 8;
 /** Codes that only nodes and `jam` get, or after which the page recovers by itself. */
 const NOT_SHOWN = `not_leader slow_watcher peer_token token_expired node_replaced level_held other_cluster hash_mismatch
   wrong_offset incomplete manifest_changed session_expired stale number_reused lease_expired usage timeout upload_broken
@@ -37,8 +35,6 @@ const { listTitle } = await import('../../state/list-titles.js');
 const { failureOf } = await import('../../net/failure.js');
 
 const read = (path) => readFileSync(join(ROOT, path), 'utf8');
-const lines = read('cluster/api/src/calls/phrases/stored.txt').matchAll(/^(\w+) = (.*)$/gm);
-const patterns = [...lines].map(([, id, pattern]) => ({ id, pattern }));
 
 /** The Rust in a folder, without tests and comments. Strings that span lines are joined. */
 function sourceIn(folder) {
@@ -128,23 +124,13 @@ test('an error has a phrase, unless its code says it all or it is marked as one 
   );
 });
 
-test('the node still writes what each pattern expects, unless it makes that phrase itself', () => {
-  const made = new Set(madePhrases().map(({ id }) => id));
-  const needed = patterns.filter(({ id }) => !made.has(id));
-  const pieces = needed.flatMap(({ pattern }) => pattern.split(/\{\w*\}|\|/).map((piece) => piece.trim()));
-  const strings = source.split('\n').filter((line) => line.includes('"'));
-  const isWritten = (piece) => strings.some((line) => line.includes(piece));
-  const gone = pieces.filter((piece) => piece.length >= PIECE_CHARS_MIN && !isWritten(piece));
-  assert.deepEqual(gone, []);
-});
-
 test('each phrase has a text that uses only its values, and each text has a phrase', async () => {
   await loadPhrases();
-  const stored = patterns.map(({ id, pattern }) => ({
-    id,
-    names: [...pattern.matchAll(/\{(\w+)\}/g)].map(([, name]) => name),
-  }));
-  const phrases = [...stored, ...madePhrases()];
+  const made = madePhrases();
+  // The node appends the basis of a pick to its id.
+  const picks = made.filter(({ id }) => id.startsWith('pick_'));
+  const withBasis = picks.flatMap(({ id, names }) => ['people', 'room'].map((to) => ({ id: `${id}_${to}`, names })));
+  const phrases = [...made, ...withBasis.filter(({ id }) => id in NAMES)];
   for (const { id, names } of phrases) {
     const values = Object.fromEntries(names.map((name) => [name, '7']));
     assert.doesNotMatch(`${word({ id, values })}`, /undefined|NaN|\{\{/, id);

@@ -1,4 +1,4 @@
-// How the page determines what a room is playing, with a node of this release, an older one, and none.
+// How the page determines what a room is playing, with a node and without one.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

@@ -18,13 +18,13 @@ test('a new time proposes the speakers of its room, or else one that is likely t
   assert.deepEqual(proposed(), []);
 });
 
-test('a time that cannot fire promises no date, also if an older node sends no warnings', () => {
+test('a time that cannot fire promises no date', () => {
   const time = { id: 2, next_unix: 1e10 };
   const warned = (partly) => ({ without_music: [], warnings: [{ time: 2, partly, text: 'It is in trouble' }] });
   assert.deepEqual(warningsOf(time, warned(false)), ['It is in trouble']);
   assert.equal(willFire(time, warned(false)), false);
   assert.equal(willFire(time, warned(true)), true);
-  assert.deepEqual(warningsOf(time, { without_music: [] }), []);
+  assert.deepEqual(warningsOf(time, { without_music: [], warnings: [] }), []);
 });
 
 test('Etc/UTC and UTC are one zone', () => {

@@ -50,7 +50,10 @@ test('the second folder shows its last success, and a failure since', () => {
 test('an overdue backup names its node, its cause and what to do', () => {
   const unplugged = { kind: 'second_folder', last_unix: 86_400 * 400, problem: 'no disk' };
   const hanging = { kind: 'scheduled', last_unix: null, problem: null };
-  const reports = [{ node: 1 }, { node: 2, overdue_backups: [unplugged, hanging] }, { node: 3, overdue_backups: [] }];
+  const reports = [
+    { node: 1, overdue_backups: [] },
+    { node: 2, overdue_backups: [unplugged, hanging] },
+  ];
 
   const [copy, scheduled, ...rest] = overdueBackups(reports);
   assert.match(copy, /second folder of node 2 is overdue.*1971.*\(no disk\)\. Connect that disk/);

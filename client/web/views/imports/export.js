@@ -26,7 +26,7 @@ export function exportPlaylist(list) {
   ask(t('Export {{title}}', { title: list.title }), t('Download'), fields, async ({ prefix }) => {
     const exported = await request(list, { prefix });
     keep('export-prefix', prefix);
-    if (exported.unplaced_sources?.length) askForFolders(list, exported, prefix);
+    if (exported.unplaced_sources.length) askForFolders(list, exported, prefix);
     else save(list, exported);
   });
 }
@@ -37,7 +37,7 @@ export function exportPlaylist(list) {
  * @param {Exported} exported
  * @param {string} prefix
  */
-function askForFolders(list, { sources = [], unplaced_sources: unplaced = [] }, prefix) {
+function askForFolders(list, { sources, unplaced_sources: unplaced }, prefix) {
   const about = t(
     'Say where the other player finds each music folder. Without a path, its songs get links to this server.',
   );
@@ -70,7 +70,7 @@ function request(list, where) {
  * @param {List} list
  * @param {Exported} exported
  */
-function save(list, { text, left_out: leftOut, left_out_names: names = [], tickets = 0 }) {
+function save(list, { text, left_out: leftOut, left_out_names: names, tickets }) {
   download(`${list.title}.m3u8`, new Blob([text], { type: 'audio/x-mpegurl' }));
   if (leftOut === 0 && tickets === 0) return;
 

@@ -51,7 +51,7 @@ export function partCard(part, choose, find) {
     !!failure && h('p', { className: 'problem', role: 'alert' }, explain(failure)),
     folded(tIn('unmatched', 'Missing'), missing, missingRow),
     folded(t('Found'), matches, foundRow),
-    folded(t('Dropped by the source'), part.ratings?.changes?.dropped ?? [], (item) => lines(item.title, item.artist)),
+    folded(t('Dropped by the source'), part.ratings?.changes.dropped ?? [], (item) => lines(item.title, item.artist)),
   );
 }
 
@@ -61,7 +61,7 @@ function summary({ songs, missing, smart, ratings }) {
     return plural(smart.songs, 'Smart playlist with {{count}} song now', 'Smart playlist with {{count}} songs now');
   }
 
-  const total = ratings ? (ratings.found ?? ratings.records.length) + missing.length : songs.length;
+  const total = ratings ? ratings.found + missing.length : songs.length;
   const found = total - missing.length;
   return ratings
     ? plural(total, 'Found {{found}} of {{count}} item', 'Found {{found}} of {{count}} items', { found })
@@ -102,7 +102,6 @@ function remarks({ state, earlier, hasOtherNamesake, smart, ratings, songs, miss
 
 /** @param {NonNullable<Part['ratings']>} ratings */
 function ratingChanges({ changes }) {
-  if (!changes) return t('This replaces the stars, ratings and play counts that you imported before.');
   const counts = { added: changes.added, updated: changes.updated, dropped: changes.dropped.length };
   return t('New: {{added}}. Changed: {{updated}}. Dropped by the source: {{dropped}}.', counts);
 }

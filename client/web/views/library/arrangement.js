@@ -24,7 +24,7 @@ export const ORDERS = {
 };
 /** These orders change while the songs play, so a room is given the songs themselves instead of the order. */
 export const PERSONAL_ORDERS = ['plays', 'played', 'rating'];
-/** Rooms can play these orders even below feature level 13. */
+/** The log evaluates these orders itself, so a room follows the whole list and not an excerpt. */
 const BASIC_ORDERS = ['name', 'added', 'year', 'random'];
 export const NO_FILTERS = { words: '', liked: false, rating_min: 0, year_min: 0, year_max: 0, genre: '' };
 export const YEAR_MAX = 9999;

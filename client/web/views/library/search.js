@@ -47,7 +47,7 @@ const seed = Math.floor(Math.random() * 2 ** 31);
  * @returns {Page<Row>}
  */
 export function emptyIfForbidden(failure) {
-  if (['forbidden', 'not_allowed', 'level_needed'].includes(failure.code)) return { rows: [], total: 0 };
+  if (['forbidden', 'not_allowed'].includes(failure.code)) return { rows: [], total: 0 };
   throw failure;
 }
 

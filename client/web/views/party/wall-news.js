@@ -100,9 +100,8 @@ function followRequests(signal, news) {
 async function followReactions(signal, show) {
   let after = 0;
   while (!signal.aborted) {
-    // No call is made that is bound to fail, because that would make the wall switch to another node. An older node,
-    // which has no reactions, sends no `requests_closed`.
-    const isServed = visit.room?.link === 'live' && visit.state?.requests_closed !== undefined;
+    // No call is made that is bound to fail, because that would make the wall switch to another node.
+    const isServed = visit.room?.link === 'live';
     // The wall already shows connection trouble.
     const reply = isServed ? await rpc('Party/Reactions', { room: visit.code, after }).catch(() => null) : null;
     for (const reaction of reply?.reactions ?? []) {

@@ -14,30 +14,18 @@ import { attempt, toast } from '../../ui/overlays.js';
 const PAGE_ROWS = 20;
 
 /**
- * Resolves with null if the node is of an earlier release that has no trash.
  * @param {number} offset
  * @param {number} limit
  */
-async function listDeleted(offset, limit) {
-  try {
-    return await rpc('Trash/List', { offset, limit });
-  } catch (failure) {
-    // A node refuses a call that it does not know as invalid.
-    const { code, outcome } = /** @type {import('../../api.js').Failure} */ (failure);
-    if (code === 'invalid' && outcome === 'refused') return null;
-    throw failure;
-  }
-}
+const listDeleted = (offset, limit) => rpc('Trash/List', { offset, limit });
 
 /** @param {Pick<Playlist, 'row' | 'visibility' | 'editors'>} playlist */
 export async function deletePlaylist({ row, visibility, editors }) {
-  const trash = await listDeleted(0, 1);
-  const days = trash?.keep_days;
+  const { keep_days: days } = await listDeleted(0, 1);
   const isShared = visibility !== 'private' || editors.length > 0;
   const loss = isShared && t('It then returns private, without its editors and followers.');
-  const about = days
-    ? paragraph(plural(days, 'You can restore it for {{count}} day.', 'You can restore it for {{count}} days.'), loss)
-    : t('This cannot be undone.');
+  const grace = plural(days, 'You can restore it for {{count}} day.', 'You can restore it for {{count}} days.');
+  const about = paragraph(grace, loss);
   if (!(await confirm(t('Delete {{playlist}}?', { playlist: row.title }), about, t('Delete')))) return;
 
   const { restorable, weekly_times: times } = await rpc('Playlists/Delete', { playlist: row.id });
@@ -66,7 +54,7 @@ export function recentlyDeleted() {
 
   /** @param {Awaited<ReturnType<typeof listDeleted>>} page */
   const append = (page) => {
-    if (!page?.total) return fill(parent);
+    if (!page.total) return fill(parent);
     rows.append(...page.playlists.map(deletedRow));
     fill(parent, section(t('Recently deleted'), rows.children.length < page.total && more, rows));
   };
@@ -81,7 +69,7 @@ export function recentlyDeleted() {
   /** Starts again with the first page, if that has changed. */
   const refresh = async () => {
     const page = await listDeleted(0, PAGE_ROWS);
-    if (!isNew([page?.total, page?.playlists.map(({ playlist }) => playlist.row.id)])) return;
+    if (!isNew([page.total, page.playlists.map(({ playlist }) => playlist.row.id)])) return;
     fill(rows);
     append(page);
   };

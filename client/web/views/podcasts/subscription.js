@@ -24,7 +24,7 @@ const PAGE_ENTRIES = 50;
 export const announceChange = () => events.dispatchEvent(new Event('positions'));
 
 /**
- * A node of an earlier release has none.
+ * Empty if they cannot be listed, as for a guest.
  * @returns {Promise<Subscription[]>}
  */
 export async function listSubscriptions() {

@@ -10,8 +10,7 @@ const SECS_MAX = 12;
 const NAMES_MAX = 5;
 
 /**
- * The control, for those who manage the room, and the notice, for everybody. A node that knows no crossfade gets
- * neither.
+ * The control, for those who manage the room, and the notice, for everybody.
  * @param {AbortSignal} signal
  */
 export function crossfadeSetting(signal) {

@@ -7,8 +7,7 @@ import { t } from '../../ui/language.js';
 
 export const isAdmitting = () => visit.state?.settings.admit !== 'off';
 
-/** A node of an earlier release does not have the setting. */
-const mayChange = () => visit.may('manage') && !!visit.state?.settings.admit;
+const mayChange = () => visit.may('manage');
 
 /** @param {'on' | 'off'} value */
 const setAdmit = (value) => command({ kind: 'configure', setting: 'admit', value });

@@ -77,7 +77,7 @@ export function showAfterBan(title, closed) {
 
 /** @param {import('../../api.js').ClosedLink} closed */
 function replacementLink(closed) {
-  // An older cluster ends only the person's own link, and does not report its uses.
+  // A guest link without uses is the person's own, which was used up.
   const isStanding = closed.role === 'guest' && closed.uses > 0;
   const about = isStanding
     ? t('The link that they came by and all earlier guest links no longer work. This Guest link replaces them.')
@@ -97,10 +97,7 @@ export async function replaceStandingLink() {
   if (!(await confirm(t('Replace the guest link?'), about, t('Replace')))) return;
 
   const { id } = await standingLink();
-  await withdrawLink(id).catch((failure) => {
-    // Below feature level 20, a link is withdrawn only by the person who made it.
-    throw failure.code === 'invite_void' ? new Error(t('Only the person who made this link can replace it.')) : failure;
-  });
+  await withdrawLink(id);
   await standingLink().finally(linksChanged);
   toast(t('The guest link is new'));
 }

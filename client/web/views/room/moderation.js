@@ -3,7 +3,7 @@
 import { nodes } from '../../state/app.js';
 import { requestsOf } from '../../state/attendance.js';
 import { connectedRoom } from '../../state/commands.js';
-import { editOrder, nullIfLevelNeeded, showOrder } from '../../state/order.js';
+import { editOrder, showOrder } from '../../state/order.js';
 import { visit } from '../../state/visit.js';
 import { dialog } from '../../ui/dialogs.js';
 import { button, h } from '../../ui/dom.js';
@@ -20,7 +20,7 @@ import { lazy } from '../lazy.js';
 /** The most rows that one response can have. */
 const PAGE_ROWS = 500;
 
-/** All requests that wait. It is empty if the cluster is too old to list them. */
+/** All requests that wait. It is empty if no node lists them. */
 export async function waitingRequests() {
   const first = await showOrder();
   if (!first.isWhole) return [];
@@ -81,16 +81,11 @@ export function requesterItem({ by, by_id: id, section, announcement }) {
  * @param {Person} person
  */
 export async function removeRequests(person) {
-  const requests = requestsOf(person, await waitingRequests());
-  const last = requests.at(-1);
+  const last = requestsOf(person, await waitingRequests()).at(-1);
   if (!last) return 0;
 
-  const reply = await editOrder('remove_requests', last.row).catch(nullIfLevelNeeded);
-  if (reply) return reply.count;
-
-  // Below feature level 20, each is removed by itself.
-  for (const { row } of requests) await editOrder('remove', row);
-  return requests.length;
+  const reply = await editOrder('remove_requests', last.row);
+  return reply.count;
 }
 
 /** @param {Person} person */

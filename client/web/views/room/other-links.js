@@ -59,7 +59,7 @@ const inviteList = (rows, textIfEmpty) =>
 
 /** @param {() => Promise<void>} reload */
 async function roomLinks(reload) {
-  // Below feature level 20, only its id tells the standing link from the others.
+  // An earlier standing link may still be open, so the id decides and not the kind.
   const standing = mayInviteGuests() ? await standingLink() : null;
   const invites = await listInvites(visit.code);
   const walls = invites.filter(({ kind }) => kind === 'wall');
@@ -130,16 +130,6 @@ function askForLink() {
     const name = values.name.trim();
     if (new TextEncoder().encode(name).length > NAME_BYTES_MAX) throw new Error(t('This name is too long.'));
     const made = await createLink({ name, role: values.role, uses: Number(values.uses), hours: Number(values.hours) });
-    dialog(name, () => [later(() => inviteBox(made)), later(() => warnUnlessKept(made.id))]);
+    dialog(name, () => later(() => inviteBox(made)));
   });
-}
-
-/**
- * Below feature level 20, the cluster keeps neither a link's name nor its secret.
- * @param {string} id
- */
-async function warnUnlessKept(id) {
-  const invites = await listInvites(visit.code);
-  const isLost = invites.some((invite) => invite.id === id && !invite.secret);
-  return isLost && h('p', 'problem', t('Copy it now. Until the server is upgraded, it cannot show a link again.'));
 }

@@ -114,8 +114,7 @@ function orderParts(signal) {
     const thisLoad = ++latestLoad;
     const order = await showOrder(0, NEXT_SONGS);
     if (thisLoad !== latestLoad) return;
-    // An older node sends no text.
-    if (order.isWhole) write(ownerMessage, order.wall_text ?? '');
+    if (order.isWhole) write(ownerMessage, order.wall_text);
 
     const list = order.list && { ...order.list, title: wallTitle(order.list.title, order.list.title_kind) };
     const titles = order.isWhole ? headings({ ...order, list }) : [{ title: t('Up next'), at: 0 }];

@@ -34,8 +34,7 @@ export function startMissedTimes() {
     const { code } = visit;
     const order = visit.may('manage') ? await showOrder() : null;
     if (!order?.isWhole || code !== visit.code) return;
-    // An older node sends no count.
-    missed = { code, count: order.missed_times ?? 0 };
+    missed = { code, count: order.missed_times };
     changed();
   };
   const isNew = changes();

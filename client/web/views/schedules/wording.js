@@ -112,11 +112,11 @@ export function describeAction({ action, list_title: title, shuffle, speakers, v
 }
 
 /**
- * The schedule's warnings about one time. An older node sends none.
+ * The schedule's warnings about one time.
  * @param {WeeklyTime} time
  * @param {RoomSchedule} schedule
  */
-const ownWarnings = ({ id }, { warnings = [] }) => warnings.filter((warning) => warning.time === id);
+const ownWarnings = ({ id }, { warnings }) => warnings.filter((warning) => warning.time === id);
 
 /**
  * Whether a time is expected to fire, at least in part.
