@@ -12,8 +12,8 @@ use jam_listener::net::connection::ClusterConnection;
 use jam_listener::options::Options;
 use jam_listener::options::target::Target;
 use jam_listener::print::output::Output;
-use jam_listener::print::{speakers, text};
-use jam_proto::wire::v1::{self as wire, Row};
+use jam_listener::print::text;
+use jam_proto::wire::v1::Row;
 use serde_json::{Value, json};
 
 pub(crate) const NO_PLAYS: &str = "there are no plays; a song counts once it was heard for 30 s";

@@ -24,7 +24,6 @@ use jam_listener::error::Failure;
 use jam_listener::options::Options;
 use jam_proto::error_code::ErrorCode;
 use jam_screen::commands::JobKind;
-use serde_json::{Value, json};
 
 use self::args::{PodcastArgs, PodcastVerb};
 pub use self::backup::Subscriptions;

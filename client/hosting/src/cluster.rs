@@ -30,9 +30,6 @@ use serde_json::{Value, json};
 use self::args::{ClusterArgs, ClusterVerb};
 use self::members::NewNode;
 
-/// As the target of a transfer, this selects the most up-to-date node.
-const ANY_NODE: u64 = 0;
-
 impl Run for ClusterArgs {
     async fn run(self, context: Context<'_>) -> Result<(), Failure> {
         let logged_in = context.logged_in();
@@ -49,9 +46,7 @@ impl Run for ClusterArgs {
             }
             ClusterVerb::Check => check::check(&mut connecting.await?, output).await,
 
-            ClusterVerb::Transfer { to } => {
-                transfer(&mut connecting.await?, to.unwrap_or(ANY_NODE), output).await
-            }
+            ClusterVerb::Transfer { to } => transfer(&mut connecting.await?, to, output).await,
             ClusterVerb::Drain { node, undo } => {
                 members::drain(&mut connecting.await?, wire::DrainRequest { node, undo }, output)
                     .await
@@ -115,14 +110,19 @@ impl Run for ClusterArgs {
     }
 }
 
-async fn transfer(cluster: &mut ClusterConnection, to: u64, output: Output) -> Result<(), Failure> {
+/// Without `to`, the most up-to-date node takes over.
+async fn transfer(
+    cluster: &mut ClusterConnection,
+    to: Option<u64>,
+    output: Output,
+) -> Result<(), Failure> {
     cluster.allow_slow_answers();
     // A repeated transfer may move leadership to a third node, so the outcome of an attempt without
     // an answer is reported as unknown.
     let mut maybe_applied = false;
     let reply = cluster
         .edit("the transfer", &mut maybe_applied, async |client, _| {
-            client.cluster().transfer(wire::TransferRequest { to }).await
+            client.cluster().transfer(wire::TransferRequest { to: to.unwrap_or_default() }).await
         })
         .await?;
 

@@ -39,10 +39,9 @@ use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, Fuse};
 use jam_audio::live::StreamKey;
 use jam_audio::{
-    AudioError, ClockView, MissingOutput, Player, PlayerConfig, PlayerInputs, PlayerState,
-    PlayerStatus, SongSource,
+    ClockView, MissingOutput, Player, PlayerConfig, PlayerInputs, PlayerState, PlayerStatus,
+    SongSource,
 };
-use jam_link::Address;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::event::Entry;
 use jam_proto::ids::{RoomCode, device_label};
@@ -51,7 +50,6 @@ use jam_proto::quality::Quality;
 use jam_proto::room::Room;
 use jam_proto::time::SharedTime;
 use jam_proto::wire::v1 as wire;
-use jam_world::World;
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
 use tokio::time::sleep;

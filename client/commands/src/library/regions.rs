@@ -9,11 +9,11 @@ use jam_listener::print::text;
 use jam_proto::wire::v1::RegionRule;
 use jam_proto::wire::v1::regions_client::RegionsClient;
 use jam_screen::commands::JobKind;
-use serde_json::{Value, json};
+use serde_json::json;
 
 use crate::common::catalog::{Catalog, is_id};
+use crate::common::once;
 use crate::common::run::{Context, Run};
-use crate::common::{library_status, once};
 
 /// The word that removes a rule.
 pub(crate) const NONE: &str = "none";

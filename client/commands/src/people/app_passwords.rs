@@ -6,7 +6,6 @@ use jam_listener::net::connection::{ClusterConnection, NodeClient};
 use jam_listener::options::Options;
 use jam_listener::print::dates::day;
 use jam_listener::print::text;
-use jam_proto::error_code::ErrorCode;
 use jam_proto::wire::v1::app_passwords_client::AppPasswordsClient;
 use jam_proto::wire::v1::{AppPassword, AppPasswordsReply, AppPasswordsRequest};
 use serde_json::{Value, json};

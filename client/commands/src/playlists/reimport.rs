@@ -10,7 +10,6 @@ use jam_import::lists::{List, found_ids};
 use jam_import::plan::{Candidate, Likeness, Plan, Record};
 use jam_listener::error::Failure;
 use jam_listener::print::{rows, text};
-use jam_proto::error_code::ErrorCode;
 use jam_proto::playlists::LIKES;
 use jam_proto::wire::v1::{self as wire, Playlist};
 use jam_world::system;

@@ -1,10 +1,9 @@
 //! Playlists as text and as JSON.
 
 use jam_listener::error::{Failure, malformed};
-use jam_listener::options::Options;
 use jam_listener::print::output::Output;
 use jam_listener::print::{rows, text};
-use jam_proto::error_code::{ErrorCode, ErrorKind};
+use jam_proto::error_code::ErrorKind;
 use jam_proto::wire::v1::{Playlist, PlaylistEntry, WatchPlaylistsRequest};
 use serde_json::{Value, json};
 use tokio::time::timeout;

@@ -11,7 +11,6 @@ use jam_listener::error::Failure;
 use jam_listener::options::Options;
 use jam_listener::print::output::Output;
 use jam_listener::print::{dates, text};
-use jam_proto::error_code::ErrorCode;
 use jam_proto::wire::v1::{self as wire, CountedSong, PlayLine, PoolShare};
 use jam_screen::commands::JobKind;
 use jiff::tz::TimeZone;

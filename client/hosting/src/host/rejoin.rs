@@ -6,7 +6,6 @@ use std::time::Duration;
 use jam_listener::error::Failure;
 use jam_listener::options::Options;
 use jam_listener::print::text;
-use jam_proto::error_code::ErrorCode;
 use jam_proto::wire::v1::FreeAccount;
 use serde_json::json;
 use tokio::time::sleep;

@@ -136,7 +136,7 @@ fn a_better_quality_replaces_what_is_not_due_soon_and_nothing_is_fetched_twice()
     let wanted_tracks = [wanted(1, 0, 6)];
     let known = known(&wanted_tracks);
     assert_eq!(carry_out(&wanted_tracks, &known, SMALL).len(), 6);
-    assert_eq!(plan(&wanted_tracks, &known, &BTreeSet::new(), |_| SMALL, u64::MAX), []);
+    assert_eq!(plan(&wanted_tracks, &known, &BTreeSet::new(), |_| SMALL, u64::MAX).0, []);
 
     let running = BTreeSet::from([FetchJob::Segment(track(1), SMALL, 3)]);
     let (better, _) = plan(&wanted_tracks, &known, &running, |_| Quality::Original, u64::MAX);
@@ -145,7 +145,7 @@ fn a_better_quality_replaces_what_is_not_due_soon_and_nothing_is_fetched_twice()
 
     // A better quality than the chosen one is good enough.
     carry_out(&wanted_tracks, &known, Quality::Original);
-    assert_eq!(plan(&wanted_tracks, &known, &BTreeSet::new(), |_| SMALL, u64::MAX), []);
+    assert_eq!(plan(&wanted_tracks, &known, &BTreeSet::new(), |_| SMALL, u64::MAX).0, []);
 }
 
 /// Fetches all that fits into the space of so many segments, and releases the others. Returns each
