@@ -28,12 +28,9 @@ pub enum Failure {
     /// Wrong usage: exit 2.
     #[error("{0}")]
     Usage(String),
-    /// A word is neither a room's code nor the name of a known room: exit 2.
-    #[error(
-        "you have no room called '{}'; `jam rooms` lists all, and a room's code always works",
-        word.escape_debug()
-    )]
-    NoRoomCalled { word: String },
+    /// A word that should name a room names none, or several: exit 2.
+    #[error("{message}")]
+    UnresolvedRoom { word: String, message: String },
     /// A node or the room refused the command definitely: exit 1.
     #[error("{message}")]
     Refused {
@@ -127,7 +124,7 @@ impl Failure {
             | Self::Unreachable { .. }
             | Self::Local { .. }
             | Self::Some { .. } => EXIT_FAILED,
-            Self::Usage(_) | Self::NoRoomCalled { .. } => EXIT_USAGE,
+            Self::Usage(_) | Self::UnresolvedRoom { .. } => EXIT_USAGE,
             Self::Unwritten { is_done: false, .. } => EXIT_FAILED,
             Self::Unknown { .. } | Self::Forgotten { .. } => EXIT_OUTCOME_UNKNOWN,
             Self::Unwritten { is_done: true, .. } => EXIT_APPLIED_WITHOUT_OUTPUT,
@@ -137,7 +134,7 @@ impl Failure {
     /// The stable code for programs.
     pub fn code(&self) -> ErrorCode {
         match self {
-            Self::Usage(_) | Self::NoRoomCalled { .. } => ErrorCode::Usage,
+            Self::Usage(_) | Self::UnresolvedRoom { .. } => ErrorCode::Usage,
             Self::Refused { code, .. } => code.clone(),
             Self::Unreachable { .. } => ErrorCode::Unreachable,
             Self::Unknown { .. } => ErrorCode::Unknown,

@@ -19,7 +19,7 @@ impl RoomHint {
     /// Replaces the advice if the failure is that this word names no room.
     pub fn apply(&self, failure: Failure) -> Failure {
         match failure {
-            Failure::NoRoomCalled { ref word } if *word == self.word => {
+            Failure::UnresolvedRoom { ref word, .. } if *word == self.word => {
                 Failure::Usage(failure.with_advice(&self.advice))
             }
             other => other,

@@ -91,7 +91,7 @@ pub(super) async fn change(
 /// The first word of a name without quotes is taken for a room.
 fn suggest_quotes(failure: Failure, room: Option<&str>, person: &str) -> Failure {
     match (failure, room) {
-        (why @ Failure::NoRoomCalled { .. }, Some(room)) => {
+        (why @ Failure::UnresolvedRoom { .. }, Some(room)) => {
             let name = text::clean(&format!("{room} {person}"));
             Failure::Usage(format!("{why}; if the person is called \"{name}\", put that in quotes"))
         }

@@ -210,7 +210,7 @@ impl Speaker {
                         self.paused_until = Instant::now() + REFUSED_PAUSE;
                     }
                     if !is_upkeep || !self.sounds() {
-                        outcome = Err(Failure::refused(error.code, error.message));
+                        outcome = Err(error.into());
                     }
                 }
             }

@@ -135,11 +135,12 @@ impl KnownRooms {
             return Ok(code);
         }
 
+        let unresolved = |message| Failure::UnresolvedRoom { word: word.to_owned(), message };
         let mut meant: Vec<&KnownRoom> = self.called(word).collect();
         if meant.is_empty() {
             meant = self.rooms.iter().filter(|known| known.begins_with(word)).collect();
             if !may_guess && !meant.is_empty() {
-                return Err(Failure::Usage(format!(
+                return Err(unresolved(format!(
                     "'{}' is only a prefix of {}; with --json and in scripts, give the whole name or the code",
                     word.escape_debug(),
                     listed(&meant)
@@ -158,9 +159,12 @@ impl KnownRooms {
         }
 
         match meant[..] {
-            [] => Err(Failure::NoRoomCalled { word: word.to_owned() }),
+            [] => Err(unresolved(format!(
+                "you have no room called '{}'; `jam rooms` lists all, and a room's code always works",
+                word.escape_debug()
+            ))),
             [only] => Ok(RoomCode::parse(&only.room)?),
-            _ => Err(Failure::Usage(format!(
+            _ => Err(unresolved(format!(
                 "'{}' could be {}; give more of the name, or the code",
                 word.escape_debug(),
                 listed(&meant)
