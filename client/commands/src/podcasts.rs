@@ -24,7 +24,6 @@ use jam_listener::error::Failure;
 use jam_listener::options::Options;
 use jam_proto::error_code::ErrorCode;
 use jam_screen::commands::JobKind;
-use serde_json::{Value, json};
 
 use self::args::{PodcastArgs, PodcastVerb};
 pub use self::backup::Subscriptions;
@@ -140,17 +139,4 @@ async fn open_service(
 
     service.cluster.extend(options.deadline);
     Ok(service)
-}
-
-/// Adds the user's episodes and positions to `jam me export`. Older nodes have neither.
-pub(crate) async fn add_to_export(options: &Options, all: &mut Value) -> Result<(), Failure> {
-    let mut service = Service::open(options, options.output(), Vec::new()).await?;
-    if service.cluster.status().level >= jam_proto::level::FeatureLevel::LIBRARY.0 {
-        let mut episodes = service.list("").await?.episodes;
-        episodes.retain(|episode| !episode.key.is_empty());
-        let positions = service.list("positions").await?.episodes;
-        all["episodes"] = json!(episodes);
-        all["positions"] = json!(positions);
-    }
-    Ok(())
 }

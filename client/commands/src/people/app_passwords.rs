@@ -6,7 +6,6 @@ use jam_listener::net::connection::{ClusterConnection, NodeClient};
 use jam_listener::options::Options;
 use jam_listener::print::dates::day;
 use jam_listener::print::text;
-use jam_proto::error_code::ErrorCode;
 use jam_proto::wire::v1::app_passwords_client::AppPasswordsClient;
 use jam_proto::wire::v1::{AppPassword, AppPasswordsReply, AppPasswordsRequest};
 use serde_json::{Value, json};
@@ -62,21 +61,6 @@ impl Run for AppPasswordArgs {
     fn changes_something(&self) -> bool {
         !matches!(self.verb, None | Some(AppPasswordVerb::List))
     }
-}
-
-/// Lists the app passwords for `jam me export`.
-pub(super) async fn export(options: &Options) -> Result<Value, Failure> {
-    let all = match list(options).await {
-        // A node of an earlier release has no app passwords, and neither has a user without a
-        // login.
-        Err(failure)
-            if matches!(failure.code(), ErrorCode::Unimplemented | ErrorCode::Forbidden) =>
-        {
-            Vec::new()
-        }
-        listed => listed?,
-    };
-    Ok(all.iter().map(password_json).collect())
 }
 
 /// Creates an app password, and prints it with the server and user that a Subsonic app needs.

@@ -10,7 +10,6 @@ use jam_import::lists::{List, found_ids};
 use jam_import::plan::{Candidate, Likeness, Plan, Record};
 use jam_listener::error::Failure;
 use jam_listener::print::{rows, text};
-use jam_proto::error_code::ErrorCode;
 use jam_proto::playlists::LIKES;
 use jam_proto::wire::v1::{self as wire, Playlist};
 use jam_world::system;
@@ -118,10 +117,7 @@ impl Service<'_> {
             return Ok(BTreeSet::new());
         }
 
-        let deleted = match self.deleted(Page::default()).await {
-            Err(failure) if failure.code() == ErrorCode::Unimplemented => Vec::new(),
-            reply => reply?,
-        };
+        let deleted = self.deleted(Page::default()).await?;
         let titles = deleted.iter().map(|list| deleted_row(list).title);
         Ok(titles.filter(|title| names.contains(title)).collect())
     }

@@ -1,10 +1,9 @@
 //! Playlists as text and as JSON.
 
 use jam_listener::error::{Failure, malformed};
-use jam_listener::options::Options;
 use jam_listener::print::output::Output;
 use jam_listener::print::{rows, text};
-use jam_proto::error_code::{ErrorCode, ErrorKind};
+use jam_proto::error_code::ErrorKind;
 use jam_proto::wire::v1::{Playlist, PlaylistEntry, WatchPlaylistsRequest};
 use serde_json::{Value, json};
 use tokio::time::timeout;
@@ -121,32 +120,6 @@ impl Service<'_> {
         let scheme = if self.options.reach()?.tls { "https" } else { "http" };
         Ok(format!("{scheme}://{}", text::clean(address)))
     }
-}
-
-/// Adds playlists, likes and follows to the object of `jam me export`.
-pub(crate) async fn add_to_export(options: &Options, all: &mut Value) -> Result<(), Failure> {
-    let mut service = Service::open(options, Output::silent()).await?;
-    let whole = Page::default();
-    let lists = match service.own_playlists().await {
-        // A node of an earlier release stores none.
-        Err(failure) if failure.code() == ErrorCode::Unimplemented => return Ok(()),
-        lists => lists?,
-    };
-
-    let mut exported = Vec::new();
-    for list in lists.iter().filter(|list| !list.role.is_empty()) {
-        let (list, entries) = service.entries(&row_of(list).id, whole).await?;
-        let mut object = playlist_json(&list);
-        object["entries"] = entries.iter().map(entry_json).collect();
-        exported.push(object);
-    }
-    all["playlists"] = exported.into();
-
-    let likes = service.likes(&["song", "album"], whole).await?;
-    all["likes"] = json!(likes);
-    let follows = service.likes(&["artist", "playlist", "person"], whole).await?;
-    all["follows"] = json!(follows);
-    Ok(())
 }
 
 /// One object with the fields of the playlist and those of its row.

@@ -11,7 +11,6 @@ use jam_listener::error::Failure;
 use jam_listener::options::Options;
 use jam_listener::print::output::Output;
 use jam_listener::print::{dates, text};
-use jam_proto::error_code::ErrorCode;
 use jam_proto::wire::v1::{self as wire, CountedSong, PlayLine, PoolShare};
 use jam_screen::commands::JobKind;
 use jiff::tz::TimeZone;
@@ -86,11 +85,6 @@ async fn report_plays(options: &Options, args: PlaysArgs) -> Result<(), Failure>
     let wire::PlayReport { mut lines, shares, months, counted } = cluster
         .ask("the report", async |node, _| node.plays().report(request.clone()).await)
         .await?;
-    if args.royalties.is_given() && counted.is_none() {
-        let message =
-            "this node is too old for --daily-cap, --per-listener and --shares; upgrade it";
-        return Err(Failure::refused(ErrorCode::Unimplemented, message));
-    }
 
     if args.csv {
         output.remark(&period.to_string());

@@ -7,6 +7,7 @@ use jam_commands::common::prompt::confirm;
 use jam_link::Address;
 use jam_listener::error::Failure;
 use jam_listener::net::connection::ClusterConnection;
+use jam_listener::net::node_id;
 use jam_listener::options::Options;
 use jam_listener::print::output::Output;
 use jam_listener::print::text::{clean, count};
@@ -16,7 +17,7 @@ use serde_json::json;
 use tokio::time::{Instant, sleep};
 
 use super::founder;
-use super::survey::{FOUNDER, NO_LEADER, Survey};
+use super::survey::{FOUNDER, Survey};
 
 /// While a library is being copied, some voter often lacks the newest song for a moment. A removal
 /// waits this long for the copy.
@@ -44,15 +45,6 @@ pub(super) async fn add(
         client.cluster().add(AddRequest { node, address: address.clone(), is_edge }).await
     });
     let reply = asked.await?;
-
-    if is_edge && !jam_proto::place::is_edge(reply.id) {
-        return Err(Failure::refused(
-            ErrorCode::LevelNeeded,
-            format!(
-                "the nodes are too old for edges, and reserved node {node} for a voter; run `jam cluster remove {node}`, and upgrade them"
-            ),
-        ));
-    }
 
     let (role, then) = if is_edge {
         (" --edge", "serves clients once it has the log")
@@ -160,7 +152,7 @@ async fn resolve(cluster: &mut ClusterConnection, machine: &str) -> Result<u64, 
         return Ok(node);
     }
     let Some(failover) = Survey::failover(cluster).await? else {
-        let why = "only operators of an upgraded cluster can name a machine; give its node id";
+        let why = "only operators can name a machine, and only while the cluster serves; give its node id";
         return Err(Failure::refused(ErrorCode::Forbidden, why));
     };
 
@@ -238,7 +230,7 @@ pub(super) async fn drain(
     let reply = asked.await?;
 
     let DrainRequest { node, undo } = request;
-    let leader = (reply.leader != NO_LEADER).then_some(reply.leader);
+    let leader = node_id::from_wire(reply.leader);
     output.show(
         || json!({"node": node, "drained": !undo, "leader": leader}),
         || match (undo, leader) {

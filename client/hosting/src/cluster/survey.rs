@@ -2,6 +2,7 @@
 
 use jam_listener::error::{Failure, malformed};
 use jam_listener::net::connection::ClusterConnection;
+use jam_listener::net::node_id;
 use jam_listener::print::text;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::place;
@@ -12,8 +13,6 @@ use jam_proto::wire::v1::{
 
 /// The node id of the machine that founded a cluster.
 pub(super) const FOUNDER: u64 = 1;
-/// The leader's id in a reply from a node that knows no leader.
-pub(super) const NO_LEADER: u64 = 0;
 
 /// The data that `jam cluster status` shows and `jam cluster check` examines.
 #[derive(Clone, Debug, Default)]
@@ -26,7 +25,7 @@ pub(super) struct Survey {
     pub waiting: Vec<u64>,
     /// The ids of members that were set up by `--found` or `--join`.
     pub managed: Vec<u64>,
-    /// `None` if the node is too old to report this, or the user may not see it.
+    /// `None` if the user may not see it, or the feature level is too low for the node to serve.
     pub failover: Option<ShowFailoverReply>,
     /// The library's sources, which only `jam cluster check` asks for.
     pub sources: Vec<SourceStatus>,
@@ -37,7 +36,7 @@ pub(super) struct Survey {
 pub(super) struct Member<'a> {
     pub node: &'a NodeStatus,
     pub machine: Option<&'a MachineStatus>,
-    /// `None` for a node that is down or runs an older build.
+    /// `None` for a node that is down or has not answered.
     pub report: Option<&'a NodeReport>,
     /// Committed entries that it has not applied.
     pub lag: Option<u64>,
@@ -95,7 +94,7 @@ impl Survey {
     }
 
     pub fn has_leader(&self) -> bool {
-        self.status.leader != NO_LEADER
+        node_id::from_wire(self.status.leader).is_some()
     }
 
     /// Whether any machine has a name of its own.
@@ -115,7 +114,7 @@ impl Survey {
     /// Whether [`Self::take`] failed only because the details are withheld, so that
     /// [`Self::of_status`] is still valid.
     pub fn is_withheld(failure: &Failure) -> bool {
-        matches!(failure.code(), ErrorCode::Forbidden | ErrorCode::Unimplemented)
+        matches!(failure.code(), ErrorCode::Forbidden | ErrorCode::LevelNeeded)
     }
 
     /// All members, sorted by their `--id`.

@@ -6,7 +6,6 @@ use std::time::Duration;
 use jam_listener::error::Failure;
 use jam_listener::options::Options;
 use jam_listener::print::text;
-use jam_proto::error_code::ErrorCode;
 use jam_proto::wire::v1::FreeAccount;
 use serde_json::json;
 use tokio::time::sleep;
@@ -160,17 +159,6 @@ pub(super) async fn mention_namesake(local: &Options, admin: &Options) {
         party::invite_command(account)
     );
     banner::notice(local, "locked_account", &text).await;
-}
-
-/// Replaces the advice of a removed node, which is meant for people who run `jamd` directly.
-pub(super) fn explain_removal(failure: Failure) -> Failure {
-    let advice = "this machine was removed from the party; to join again, ask the host for a new token from `jam cluster invite`. \
-                  If it has joined again, run `jam host --rejoin`";
-    if failure.to_string().contains("was removed from its cluster") {
-        Failure::refused(ErrorCode::Local, advice)
-    } else {
-        failure
-    }
 }
 
 /// Enrolls a new node beside the old data, so that a token which is refused changes nothing.

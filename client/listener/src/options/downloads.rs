@@ -5,13 +5,14 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use jam_proto::error_code::ErrorCode;
-use jam_proto::people::Denial;
 use jam_proto::people::secrets::RefreshToken;
 use tokio::time::timeout;
 
 use super::Options;
 use crate::error::Failure;
+use crate::error::call_error::Reason;
 use crate::net::connection::ClusterConnection;
+use crate::net::node_id;
 use crate::offline::ledger::{Contact, Ledger};
 use crate::offline::sharing::share;
 use crate::offline::store::Store;
@@ -71,7 +72,7 @@ impl Options {
     /// the command.
     pub(super) async fn check_in(&self, cluster: &ClusterConnection) {
         let Ok(folder) = self.downloads_from(cluster) else { return };
-        if cluster.status().leader == 0 || !Store::exists(&folder) {
+        if node_id::from_wire(cluster.status().leader).is_none() || !Store::exists(&folder) {
             return;
         }
         let (Ok(store), Ok(contact)) = (Store::open(&folder), self.contact(cluster)) else {
@@ -89,7 +90,7 @@ impl Options {
     /// its address can't say that, and may be a restore that lacks these songs.
     pub(super) fn notice_logout(&self, failure: &Failure) {
         if failure.code() == ErrorCode::LoggedOut
-            && failure.to_string() != Denial::OtherCluster.to_string()
+            && failure.reason() != Some(Reason::OtherCluster)
             && let Err(failure) = self.remove_downloads()
         {
             self.output().remark(&format!("! {failure}"));

@@ -75,7 +75,7 @@ mod tests {
             let map = SharedMap { raw_ns: machine.raw_ns(), shared, drift: -1.0 };
             let standing = ClockStanding::default();
             let bound_ns = 0;
-            let leader = 1;
+            let leader = Some(1);
             let term = 1;
             let epoch = 1;
             let slept_ns = 0;
@@ -90,6 +90,6 @@ mod tests {
         }
         assert_eq!(mark(8), 8);
         way.mark(0);
-        assert_eq!(way.ns(), Some(8_000_000), "an older node says nothing");
+        assert_eq!(way.ns(), Some(8_000_000), "a mark without a time changes nothing");
     }
 }

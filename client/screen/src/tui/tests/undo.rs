@@ -13,6 +13,9 @@ use super::order::{accept, read_with, scene as ordered};
 use super::{Scene, song};
 use crate::order::OrderWindow;
 
+/// The output of a command that changes nothing.
+const ALREADY_LIKED: &str = "already liked B";
+
 /// Ann has moved B behind C.
 fn after_a_move() -> Scene {
     let mut scene = Scene::new(&["A", "B", "C"]);
@@ -27,15 +30,16 @@ fn end_jobs(scene: &mut Scene, line: &str) -> usize {
     let count = effects.iter().filter(|effect| matches!(effect, Effect::Run(_))).count();
     for _ in 0..count {
         let lines = vec![line.to_owned()];
-        scene.model.end_job(Ended { purpose: Purpose::Other, lines, result: Ok(()) });
+        let is_partly_unchanged = line == ALREADY_LIKED;
+        scene.model.end_job(Ended {
+            purpose: Purpose::Other,
+            lines,
+            is_partly_unchanged,
+            result: Ok(()),
+        });
     }
     scene.pass(10);
     count
-}
-
-fn at_level_16(page: &mut OrderPage) {
-    page.can_restore_requests = true;
-    page.can_restore_lists = true;
 }
 
 fn add(title: &str) -> Command {
@@ -44,7 +48,7 @@ fn add(title: &str) -> Command {
 
 #[test]
 fn a_like_is_undone_only_if_it_was_new_and_never_the_move_before_it() {
-    for (answer, jobs) in [("liked B", 1), ("already liked B", 0)] {
+    for (answer, jobs) in [("liked B", 1), (ALREADY_LIKED, 0)] {
         let mut scene = after_a_move();
         scene.press("l");
         end_jobs(&mut scene, answer);
@@ -116,7 +120,6 @@ fn a_list_that_the_screen_had_not_read_yet_is_not_undone() {
     scene.press(":play song-7\r");
     end_jobs(&mut scene, "playing");
     read_with(&mut scene, |page| {
-        at_level_16(page);
         let list = page.list.as_mut().expect("the scene has a list");
         list.title = "Tides".into();
         list.by = "ann".into();
@@ -145,18 +148,6 @@ fn going_back_and_a_typed_skip_are_undone() {
 }
 
 #[test]
-fn an_album_and_a_song_that_left_its_list_are_restored() {
-    for (keys, row) in [("jjX", "r2"), ("jjjK", "l3"), ("jjjjt", "l4")] {
-        let mut scene = ordered();
-        read_with(&mut scene, at_level_16);
-        scene.press(keys);
-        assert_eq!(accept(&mut scene).len(), 1, "{keys}");
-        scene.press("u");
-        assert_eq!(accept(&mut scene), [Call::Restore(row.into())], "{keys}");
-    }
-}
-
-#[test]
 fn a_list_that_a_command_has_started_is_undone() {
     for line in
         [":play album-3\r", ":play --find Tides\r", ":play --shuffle\r", ":mix daily --play\r"]
@@ -169,7 +160,6 @@ fn a_list_that_a_command_has_started_is_undone() {
         scene.pass(1_000);
         scene.commit("bob", &add("No.2"));
         read_with(&mut scene, |page| {
-            at_level_16(page);
             let list = page.list.as_mut().expect("the scene has a list");
             list.title = "Tides".into();
             list.by = "ann".into();
