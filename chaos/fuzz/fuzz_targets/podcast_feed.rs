@@ -7,7 +7,7 @@ use libfuzzer_sys::fuzz_target;
 
 fuzz_target!(|bytes: &[u8]| {
     let url = target::parse("https://feeds.example/s3cr3t").expect("a URL");
-    let feed = panics_may_be_caught(|| feed::parse(bytes, &url, &url));
+    let feed = panics_may_be_caught(|| feed::parse(bytes, &[], &url).map(|(feed, _)| feed));
     for episode in feed.unwrap_or_default().episodes {
         let text = format!("{} {}", episode.title, episode.notes.replace('\n', " "));
         assert!(!text.contains(char::is_control) && !text.contains("s3cr3t"));

@@ -20,9 +20,11 @@ pub fn expect_may_fetch(who: &Requester) -> Result<(), ApiError> {
 /// Converts a failed fetch to the error that the caller gets.
 pub fn refusal(error: Error) -> ApiError {
     let (grpc, code) = match error {
-        Error::NotHttp | Error::LongUrl | Error::Invalid(_) => {
-            (Code::InvalidArgument, ErrorCode::Invalid)
-        }
+        Error::NotHttp
+        | Error::LongUrl
+        | Error::TooManyRedirects { .. }
+        | Error::TooLarge { .. }
+        | Error::Invalid(_) => (Code::InvalidArgument, ErrorCode::Invalid),
         Error::Private { .. } => (Code::PermissionDenied, ErrorCode::PrivateHost),
         Error::Unreachable { .. } | Error::Status { .. } => {
             (Code::FailedPrecondition, ErrorCode::FetchFailed)
@@ -48,6 +50,9 @@ pub(crate) fn phrased(error: &Error) -> Phrased {
         Error::Status { host, status, .. } => {
             message(Phrase::new("http_status").with("host", host).with("status", status))
         }
-        Error::LongUrl | Error::Invalid(_) => Phrased::other(error),
+        Error::LongUrl
+        | Error::TooManyRedirects { .. }
+        | Error::TooLarge { .. }
+        | Error::Invalid(_) => Phrased::other(error),
     }
 }

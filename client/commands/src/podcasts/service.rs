@@ -191,7 +191,7 @@ pub(super) fn failure(error: jam_podcasts::Error) -> Failure {
     use jam_podcasts::Error;
     let code = match error {
         Error::Private(_) => ErrorCode::PrivateHost,
-        Error::Fetch { .. } => ErrorCode::FetchFailed,
+        Error::Fetch(_) => ErrorCode::FetchFailed,
         Error::Limit(_) => ErrorCode::Limit,
         Error::Io(_) => ErrorCode::Local,
         _ => ErrorCode::Invalid,

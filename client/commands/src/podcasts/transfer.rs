@@ -40,7 +40,7 @@ pub(super) async fn fetch(
     let url = episode.audio_url.as_str();
     let known = Version::default();
     let request = Request { url, allowed: &allowed, limits: Limits::EPISODE, known };
-    request.send(&mut file).await.map_err(failure)?;
+    request.fetch(&mut file).await.map_err(failure)?;
     if let Some(picture) = fetch_optional(show.feed.picture_url.as_deref(), &allowed).await {
         fs::write(folder.path().join("cover.jpg"), picture).map_err(local)?;
     }
@@ -154,6 +154,6 @@ pub(super) fn chapters_of(path: &Path) -> Vec<Chapter> {
 async fn fetch_optional(url: Option<&str>, allowed: &[String]) -> Option<Vec<u8>> {
     let mut body = Vec::new();
     let request = Request { url: url?, allowed, limits: Limits::EXTRA, known: Version::default() };
-    request.send(&mut body).await.ok()?;
+    request.fetch(&mut body).await.ok()?;
     Some(body)
 }

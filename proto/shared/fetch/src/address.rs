@@ -1,5 +1,8 @@
 //! Which URLs and addresses may be fetched. These functions are pure.
 
+#[cfg(test)]
+mod tests;
+
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 use url::{Host, Url};
@@ -30,6 +33,11 @@ pub fn resolve(base: &Url, link: &str) -> Result<Url, Error> {
         url.set_password(base.password()).map_err(|()| Error::NotHttp)?;
     }
     Ok(url)
+}
+
+/// Whether a saved address may be replaced with another. It never moves from HTTPS to plain HTTP.
+pub fn may_move(from: &Url, to: &Url) -> bool {
+    from.scheme() == "http" || to.scheme() == "https"
 }
 
 /// Normalises an allowed host, with an optional port, to its spelling in a parsed URL.

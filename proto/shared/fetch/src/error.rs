@@ -43,6 +43,20 @@ pub enum Error {
         /// What to do.
         advice: &'static str,
     },
+    /// The redirects do not end.
+    #[error("the address redirects more than {limit} times, the limit; check it")]
+    TooManyRedirects {
+        /// How many were followed.
+        limit: usize,
+    },
+    /// The body exceeds the caller's limit, as it was sent or once it is unpacked.
+    #[error("the answer of {host} has more than {bytes_max} bytes, the limit; check the address")]
+    TooLarge {
+        /// The host that answered.
+        host: String,
+        /// The limit.
+        bytes_max: usize,
+    },
     /// The request or its answer can't be used. The message says what to do.
     #[error("{0}")]
     Invalid(String),

@@ -115,8 +115,7 @@ impl Fetcher {
 
             let next = address::resolve(&response.url, &String::from_utf8_lossy(link))?;
             let is_permanent = PERMANENT_REDIRECTS.contains(&response.inner.status());
-            let is_downgrade = home.scheme() == "https" && next.scheme() != "https";
-            if is_permanent && !is_downgrade && response.url == home {
+            if is_permanent && address::may_move(&home, &next) && response.url == home {
                 home.clone_from(&next);
             }
 
@@ -124,9 +123,7 @@ impl Fetcher {
             request.redirect(next)?;
         }
 
-        Err(Error::Invalid(format!(
-            "the address redirects more than {REDIRECTS_MAX} times, the limit; check it"
-        )))
+        Err(Error::TooManyRedirects { limit: REDIRECTS_MAX })
     }
 
     /// Sends one request on a new connection, without following a redirect.

@@ -109,7 +109,8 @@ impl Response {
     /// form, or takes more than 20 s.
     pub async fn bytes(mut self, bytes_max: usize) -> Result<Vec<u8>, Error> {
         let slow = Error::unreachable(&self.url, "it sends too slowly; try again later");
-        let body = timeout(STALL_MAX, self.read_to_end(bytes_max)).await.map_err(|_| slow)??;
+        let reading = self.read_rest(Vec::new(), bytes_max);
+        let body = timeout(STALL_MAX, reading).await.map_err(|_| slow)??;
         self.unpack(body, bytes_max)
     }
 
@@ -141,8 +142,12 @@ impl Response {
         Compression::of(self.header("content-encoding").unwrap_or_default(), start)
     }
 
-    async fn read_to_end(&mut self, bytes_max: usize) -> Result<Vec<u8>, Error> {
-        let mut body = Vec::new();
+    /// Appends the rest of the body to its start. Fails if that gives more than `bytes_max`.
+    pub async fn read_rest(
+        &mut self,
+        mut body: Vec<u8>,
+        bytes_max: usize,
+    ) -> Result<Vec<u8>, Error> {
         while let Some(chunk) = self.chunk().await? {
             if body.len() + chunk.len() > bytes_max {
                 return Err(self.too_large(bytes_max));
@@ -153,9 +158,6 @@ impl Response {
     }
 
     fn too_large(&self, bytes_max: usize) -> Error {
-        let host = self.url.host_str().unwrap_or_default();
-        Error::Invalid(format!(
-            "the answer of {host} has more than {bytes_max} bytes, the limit; check the address"
-        ))
+        Error::TooLarge { host: self.url.host_str().unwrap_or_default().to_owned(), bytes_max }
     }
 }

@@ -1,8 +1,9 @@
 //! Why a feed, an episode or a list was not read.
 
-/// Each message names the host of a URL at most.
+use jam_fetch::address::URL_BYTES_MAX;
+
+/// Each message names the host and port of a URL at most.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum Error {
     /// Another scheme, or no URL at all.
     #[error("Jam fetches only URLs that start with http:// or https://")]
@@ -13,13 +14,8 @@ pub enum Error {
     )]
     Private(String),
     /// No answer, an error status, or a broken transfer.
-    #[error("can't fetch from {host}: {why}")]
-    Fetch {
-        /// The host of the request that failed.
-        host: String,
-        /// The cause, and what to do about it.
-        why: String,
-    },
+    #[error(transparent)]
+    Fetch(jam_fetch::Error),
     /// A limit on size, time or redirects.
     #[error("{0}, the limit")]
     Limit(String),
@@ -29,4 +25,27 @@ pub enum Error {
     /// A failure on this machine.
     #[error("can't use a local file: {0}")]
     Io(#[from] std::io::Error),
+}
+
+impl Error {
+    pub(crate) fn too_large(bytes_max: usize) -> Self {
+        Self::Limit(format!("the download is larger than {} MiB", bytes_max >> 20))
+    }
+}
+
+impl From<jam_fetch::Error> for Error {
+    fn from(error: jam_fetch::Error) -> Self {
+        use jam_fetch::Error as Fetch;
+        match error {
+            Fetch::NotHttp => Self::NotHttp,
+            Fetch::Private { host, .. } => Self::Private(host),
+            Fetch::Unreachable { .. } | Fetch::Status { .. } => Self::Fetch(error),
+            Fetch::LongUrl => Self::Limit(format!("the URL has more than {URL_BYTES_MAX} bytes")),
+            Fetch::TooManyRedirects { limit } => {
+                Self::Limit(format!("there were more than {limit} redirects"))
+            }
+            Fetch::TooLarge { bytes_max, .. } => Self::too_large(bytes_max),
+            Fetch::Invalid(why) => Self::Invalid(why),
+        }
+    }
 }

@@ -9,12 +9,12 @@ use std::panic::catch_unwind;
 
 use feed_rs::model::{Entry, Text};
 use feed_rs::parser::Builder;
+use jam_fetch::address::{may_move, resolve};
 use serde::{Deserialize, Serialize};
 use url::Url;
 
 use self::prepare::{Extras, Prepared, prepare};
 use crate::chapters::Chapter;
-use crate::fetch::{may_move, resolve};
 use crate::secrets::Secrets;
 use crate::{Error, key, text, xml};
 
@@ -61,18 +61,9 @@ pub struct Episode {
     pub audio_url: String,
 }
 
-/// Reads the feed that was requested at `url` and came from `base`, after redirects.
-pub fn parse(bytes: &[u8], url: &Url, base: &Url) -> Result<Feed, Error> {
-    Ok(parse_with_move(bytes, std::slice::from_ref(url), base)?.0)
-}
-
-/// As [`parse`], for a feed that has had all of `urls`. Also returns the new address that it
-/// announces.
-pub fn parse_with_move(
-    bytes: &[u8],
-    urls: &[Url],
-    base: &Url,
-) -> Result<(Feed, Option<Url>), Error> {
+/// Reads a feed that has had all of `urls`, and that came from `base` after redirects. Also returns
+/// the new address that it announces.
+pub fn parse(bytes: &[u8], urls: &[Url], base: &Url) -> Result<(Feed, Option<Url>), Error> {
     let Prepared { document, channel, mut items } = prepare(xml::decode(bytes))?;
     let parsed = catch_unwind(|| {
         let parser = Builder::new().base_uri(Some(base)).id_generator(|_, _, _| String::new());

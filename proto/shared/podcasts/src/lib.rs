@@ -1,7 +1,7 @@
 //! Podcast feeds and OPML files, fetching them within limits, and splitting long audiobooks.
 //!
-//! A node uses the parsers, and makes its requests with `jam-fetch`. URLs can hold secrets, so no
-//! error here contains more of one than its host, and no type that holds one implements `Debug`.
+//! URLs can hold secrets, so no error here contains more of one than its host and port, and no type
+//! that holds one implements `Debug`.
 
 pub mod chapters;
 mod error;

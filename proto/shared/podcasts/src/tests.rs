@@ -5,7 +5,6 @@ mod episodes;
 mod feeds;
 mod fetching;
 mod keeping;
-mod targets;
 mod trimming;
 
 use proptest::test_runner::{Config, RngSeed};

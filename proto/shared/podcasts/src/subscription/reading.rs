@@ -44,14 +44,12 @@ impl Ask {
 
     /// The headers that make the request conditional.
     pub fn conditions(&self) -> Vec<(&'static str, String)> {
-        let Version { etag, modified } = self.known.clone();
-        let both = [("if-none-match", etag), ("if-modified-since", modified)];
-        both.into_iter().filter_map(|(name, value)| Some((name, value?))).collect()
+        self.known.conditions()
     }
 
     /// Reads a response's validators, from a function that gets a header by its name.
     pub fn version(header: impl Fn(&str) -> Option<String>) -> Version {
-        Version { etag: header("etag"), modified: header("last-modified") }
+        Version::of(header)
     }
 
     /// The answer if the known version is current. `home` is the end of the permanent redirects.
@@ -67,7 +65,7 @@ impl Ask {
         home: Url,
         version: Version,
     ) -> Result<Read, Error> {
-        let (feed, announced) = feed::parse_with_move(body, &self.all_urls, base)?;
+        let (feed, announced) = feed::parse(body, &self.all_urls, base)?;
         Ok(Read { url: home.into(), version, feed: Some(feed), announced })
     }
 }

@@ -17,7 +17,7 @@ fn episodes(entries: &str) -> Vec<Episode> {
     let items: String = entries.split(", ").map(item).collect();
     let url = target::parse("https://feeds.example/").expect("a URL");
     let text = format!("<rss><channel>{items}</channel></rss>");
-    feed::parse(text.as_bytes(), &url, &url).expect("a feed").episodes
+    feed::parse(text.as_bytes(), &[], &url).expect("a feed").0.episodes
 }
 
 /// The episodes of the last feed, numbered in the order in which they first appeared.

@@ -10,7 +10,7 @@ const URL: &str = "https://feeds.example/u/k3y-in-path/feed.xml?token=s3cret-t0k
 
 fn parse(bytes: impl AsRef<[u8]>) -> Result<Feed, Error> {
     let url = target::parse(URL)?;
-    feed::parse(bytes.as_ref(), &url, &url)
+    Ok(feed::parse(bytes.as_ref(), &[], &url)?.0)
 }
 
 fn read(bytes: impl AsRef<[u8]>) -> Value {
@@ -114,7 +114,7 @@ fn the_name_of_a_show_is_not_redacted_as_a_token() {
     ] {
         let url = target::parse(&format!("https://feeds.example/{path}")).expect("a URL");
         let text = format!("<rss><channel><title>{title}</title></channel></rss>");
-        assert_eq!(feed::parse(text.as_bytes(), &url, &url).expect("a feed").title, shown);
+        assert_eq!(feed::parse(text.as_bytes(), &[], &url).expect("a feed").0.title, shown);
     }
 }
 

@@ -45,7 +45,7 @@ async fn get(
     let url = format!("http://ann:s3cret@{address}/s3cret");
     let mut body = Vec::new();
     let request = Request { url: &url, allowed: &[address.to_owned()], limits, known };
-    Ok(request.send(&mut body).await?.map(|(_, version)| (body, version)))
+    Ok(request.fetch(&mut body).await?.changed.map(|(_, version)| (body, version)))
 }
 
 async fn refusal(address: &str, limits: Limits) -> String {
@@ -69,7 +69,7 @@ async fn redirects_are_followed_and_an_unchanged_feed_is_not_sent_again() {
 
     let requests: Vec<_> = server.requests.try_iter().collect();
     assert!(requests[1].starts_with("GET /new ") && requests[1].contains("Basic YW5uOnMzY3JldA=="));
-    assert!(!requests[1].contains("referer") && requests[2].contains("if-none-match: v1"));
+    assert!(!requests[1].contains("Referer") && requests[2].contains("If-None-Match: v1"));
 }
 
 #[tokio::test]
@@ -91,7 +91,7 @@ async fn limits_and_failures_are_named_without_the_url() {
         ("200 OK\r\nContent-Length: 9\r\n\r\ncut", "try again later"),
         ("301 Moved\r\nLocation: /s3cret\r\n\r\n", "more than 10 redirects"),
         ("301 Moved\r\nLocation: data:,s3cret\r\n\r\n", "only URLs that start with http"),
-        ("403 No\r\n\r\n", "403 Forbidden; check the password"),
+        ("403 No\r\n\r\n", "status 403; check the password"),
         ("nonsense", "can't fetch from 127.0.0.1"),
     ] {
         let message = refusal(&serve(&[answer]).address, LIMITS).await;

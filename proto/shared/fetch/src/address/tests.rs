@@ -1,15 +1,11 @@
-//! The rule on targets, without any socket or name lookup.
+//! The rules for addresses, without any socket or name lookup.
 
-use std::net::IpAddr;
-
-use crate::Error;
-use crate::fetch::resolve;
-use crate::target::{check, parse, parse_allowed};
+use super::*;
 
 fn passes(url: &str, addresses: &str, allowed: &[&str]) -> bool {
     let addresses: Vec<IpAddr> = addresses.split(' ').map(|it| it.parse().expect(it)).collect();
     let allowed: Vec<_> = allowed.iter().map(|it| parse_allowed(it).expect(it)).collect();
-    check(&parse(url).expect(url), &addresses, &allowed).is_ok()
+    is_allowed(&parse(url).expect(url), &allowed) || addresses.into_iter().all(is_public)
 }
 
 #[test]
