@@ -25,7 +25,7 @@ use crate::prepare::{Prepared, prepare};
 use crate::probe::{declares_more_than, probe_within};
 use crate::refusal::unreadable;
 use crate::tags::{self, Metadata, Tags};
-use crate::{Refusal, Source, caf, codec, foreign, length, matroska, mp4, ogg, sbr};
+use crate::{ForeignFormat, Refusal, Source, caf, codec, length, matroska, mp4, ogg, sbr};
 
 /// The most frames in a packet: twice the longest that FLAC and ALAC have. An MP4 may declare any
 /// number.
@@ -101,7 +101,7 @@ impl Demux {
             has_wrong_timestamps,
         } = prepare(source).map_err(unreadable)?;
         if let Some(description) = unsupported {
-            return Err(Refusal::Foreign(description));
+            return Err(Refusal::Foreign(ForeignFormat::named(description)));
         }
         if lacks_packet_table {
             return Err(Refusal::missing_index());
@@ -110,7 +110,7 @@ impl Demux {
         // An MP4's edit list decides which part is played, and symphonia does not read it.
         let (source, mp4) = mp4::open(source)?;
         if let Some(description) = mp4.as_ref().and_then(mp4::Facts::unsupported) {
-            return Err(Refusal::Foreign(description));
+            return Err(Refusal::Foreign(ForeignFormat::named(description)));
         }
 
         let (source, allowance) = Allowance::wrap(source);
@@ -428,7 +428,7 @@ fn open_reader(
             Err(Refusal::Truncated("it is shorter than its header says".to_owned()))
         }
         Err(Refusal::NotAudio) => {
-            Err(foreign::name(&head).map_or(Refusal::NotAudio, Refusal::Foreign))
+            Err(ForeignFormat::of(&head).map_or(Refusal::NotAudio, Refusal::Foreign))
         }
         result => result,
     }
@@ -442,7 +442,7 @@ fn check_codec(format: FormatId, params: &AudioCodecParameters) -> Result<(), Re
         _ => None,
     };
     match unsupported {
-        Some(description) => Err(Refusal::Foreign(description)),
+        Some(description) => Err(Refusal::Foreign(ForeignFormat::named(description))),
         None => Ok(()),
     }
 }

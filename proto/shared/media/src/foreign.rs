@@ -1,15 +1,45 @@
 //! Recognizes "foreign" formats: those that other programs play but Jam does not. Their refusals
 //! name the format, because "not a song" would confuse somebody who is adding a song.
 
-use crate::Refusal;
+use std::fmt;
 
-const WMA: &str = "a Windows Media file (WMA)";
-const APE: &str = "a Monkey's Audio file (APE)";
-const WAVPACK: &str = "a WavPack file";
-const DSF: &str = "a DSD file";
+use crate::Refusal;
 
 /// The value of the layer bits in the header of an MPEG layer I frame.
 const MPEG_LAYER_1: u8 = 3;
+
+/// A container or codec that Jam does not play.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ForeignFormat {
+    /// In words that users know.
+    name: &'static str,
+    convertible: Option<Convertible>,
+}
+
+impl ForeignFormat {
+    /// A format that Jam does not convert either.
+    pub(crate) fn named(name: &'static str) -> Self {
+        Self { name, convertible: None }
+    }
+
+    /// Recognizes a file's format by its first bytes.
+    pub(crate) fn of(head: &[u8; 12]) -> Option<Self> {
+        let (name, convertible) = match head {
+            [0x30, 0x26, 0xb2, 0x75, ..] => ("a Windows Media file (WMA)", Convertible::Wma),
+            [b'M', b'A', b'C', b' ', ..] => ("a Monkey's Audio file (APE)", Convertible::Ape),
+            [b'w', b'v', b'p', b'k', ..] => ("a WavPack file", Convertible::WavPack),
+            [b'D', b'S', b'D', b' ', ..] => ("a DSD file", Convertible::Dsf),
+            _ => return name(head).map(Self::named),
+        };
+        Some(Self { name, convertible: Some(convertible) })
+    }
+}
+
+impl fmt::Display for ForeignFormat {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str(self.name)
+    }
+}
 
 /// A format that Jam does not decode, but converts where ffmpeg is installed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -29,19 +59,16 @@ pub enum Convertible {
 impl Convertible {
     /// The format of a file that was refused, if it is one of these.
     pub fn of(refusal: &Refusal) -> Option<Self> {
-        Some(match refusal {
-            Refusal::Foreign(WMA) => Self::Wma,
-            Refusal::Foreign(APE) => Self::Ape,
-            Refusal::Foreign(WAVPACK) => Self::WavPack,
-            Refusal::Foreign(DSF) => Self::Dsf,
-            Refusal::HeAac => Self::HeAac,
-            _ => return None,
-        })
+        match refusal {
+            Refusal::Foreign(format) => format.convertible,
+            Refusal::HeAac => Some(Self::HeAac),
+            _ => None,
+        }
     }
 }
 
-/// Like [`name`], but only if the first kilobyte proves that Jam does not play the file.
-pub(crate) fn by_signature(head: &[u8]) -> Option<&'static str> {
+/// Like [`ForeignFormat::of`], but only if the first kilobyte proves that Jam does not play the file.
+pub(crate) fn by_signature(head: &[u8]) -> Option<ForeignFormat> {
     let start = head.first_chunk::<12>()?;
     // Two bytes alone prove nothing: FF FE also starts UTF-16 text. A real stream repeats them at
     // the start of its next frame.
@@ -49,28 +76,28 @@ pub(crate) fn by_signature(head: &[u8]) -> Option<&'static str> {
 
     match start {
         // The first packet follows the page's header of 27 bytes and one lacing byte.
-        [b'O', b'g', b'g', b'S', ..] => (head.get(28..33)? == b"Speex").then_some("a Speex file"),
+        [b'O', b'g', b'g', b'S', ..] => {
+            (head.get(28..33)? == b"Speex").then_some(ForeignFormat::named("a Speex file"))
+        }
         // Whether a Matroska or CAF file is played depends on its codec.
         [0x1a, ..] | [b'c', ..] => None,
         // These may be MPEG layer I and AC-3.
-        [0xff, second, ..] if mpeg_layer(*second) == MPEG_LAYER_1 && repeats(4) => name(start),
-        [0x0b, ..] if repeats(2) => name(start),
+        [0xff, second, ..] if mpeg_layer(*second) == MPEG_LAYER_1 && repeats(4) => {
+            ForeignFormat::of(start)
+        }
+        [0x0b, ..] if repeats(2) => ForeignFormat::of(start),
         [0xff | 0x0b, ..] => None,
-        _ => name(start),
+        _ => ForeignFormat::of(start),
     }
 }
 
-/// Names a file's format from its first bytes, in words that users know.
-pub(crate) fn name(head: &[u8; 12]) -> Option<&'static str> {
+/// Names a format that Jam does not convert, from a file's first bytes.
+fn name(head: &[u8; 12]) -> Option<&'static str> {
     Some(match head {
         [0x1a, 0x45, 0xdf, 0xa3, ..] => "a WebM or Matroska file",
         [b'c', b'a', b'f', b'f', ..] => "a Core Audio file (CAF)",
-        [0x30, 0x26, 0xb2, 0x75, ..] => WMA,
-        [b'M', b'A', b'C', b' ', ..] => APE,
-        [b'w', b'v', b'p', b'k', ..] => WAVPACK,
         [b'M', b'P', b'C', b'K', ..] | [b'M', b'P', b'+', ..] => "a Musepack file",
         [b'T', b'T', b'A', b'1', ..] => "a True Audio file (TTA)",
-        [b'D', b'S', b'D', b' ', ..] => DSF,
         [b'F', b'R', b'M', b'8', ..] => "a DSD file (DSDIFF)",
         [b't', b'B', b'a', b'K', ..] => "a TAK file",
         [b'O', b'F', b'R', b' ', ..] => "an OptimFROG file",

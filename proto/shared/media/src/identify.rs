@@ -40,8 +40,8 @@ impl Head {
 /// Opens a file unless its first bytes rule it out, and reads its tags as completely as possible.
 pub(crate) fn open(mut source: Source) -> Result<Demux, Refusal> {
     let head = Head::read(&mut source).map_err(unreadable)?.bytes;
-    if let Some(description) = foreign::by_signature(&head) {
-        return Err(Refusal::Foreign(description));
+    if let Some(format) = foreign::by_signature(&head) {
+        return Err(Refusal::Foreign(format));
     }
     if archive_type(&head).is_some() || picture_type(&head).is_some() || is_document(&head) {
         return Err(Refusal::NotAudio);

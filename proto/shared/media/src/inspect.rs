@@ -247,7 +247,7 @@ fn check_channels(demux: &Demux, config: &[u8]) -> Result<(), Refusal> {
 /// Refuses a sample rate that no converter has. Such a header is corrupt or malicious.
 fn check_rate(rate: u32) -> Result<(), Refusal> {
     if !(RATE_MIN..=RATE_MAX).contains(&rate) {
-        return Err(Refusal::sample_rate(rate, RATE_MIN, RATE_MAX));
+        return Err(Refusal::SampleRate { rate, min: RATE_MIN, max: RATE_MAX });
     }
     Ok(())
 }

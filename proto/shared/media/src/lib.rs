@@ -86,7 +86,7 @@ pub use details::{Artist, Details, MoreDetails};
 pub use early::inspect_early;
 pub use excerpt::{SECTORS_PER_SEC, Wav, write_excerpt};
 pub use filter::Filter;
-pub use foreign::Convertible;
+pub use foreign::{Convertible, ForeignFormat};
 pub use header::{
     Header, counted_length_ms, hash_sound, read_cover, read_header, read_header_and_more,
 };

@@ -4,6 +4,8 @@ use std::io::{self, ErrorKind};
 
 use symphonia::core::errors::Error;
 
+use crate::ForeignFormat;
+
 /// Why a file is not a song that Jam can play correctly. Each reason has a stable code, and a
 /// one-sentence message that says what is wrong and what to do.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -18,7 +20,7 @@ pub enum Refusal {
     NotAudio,
     /// The file is a song, but in a container or codec that Jam does not play.
     #[error("this is {0}, which Jam does not play; convert it to FLAC or Opus")]
-    Foreign(&'static str),
+    Foreign(ForeignFormat),
     /// The container has no audio track, as in a silent film.
     #[error("the file has no sound track")]
     NoAudioTrack,
@@ -65,8 +67,20 @@ pub enum Refusal {
     EditList,
     /// The file exceeds a limit that no real song reaches, and would use too much of a node's
     /// memory or time.
-    #[error("the file has {0}, which Jam does not play; {advice}", advice = advice(.0))]
+    #[error("the file has {0}, which Jam does not play; convert it to FLAC or Opus")]
     OutOfBounds(String),
+    /// The sample rate is outside the limits. Converting to another codec would not change it.
+    #[error(
+        "the file has a sample rate of {rate} Hz (the limits are {min} and {max} Hz), which Jam does not play; resample it to 48000 Hz"
+    )]
+    SampleRate {
+        /// The file's rate.
+        rate: u32,
+        /// The lowest rate that Jam plays.
+        min: u32,
+        /// The highest rate that Jam plays.
+        max: u32,
+    },
     /// The song is intact, but can't be split into segments within the limits for their size and
     /// number.
     #[error("the song can't be cut into segments ({0}); convert it to FLAC or Opus")]
@@ -90,28 +104,11 @@ pub enum Refusal {
     Unreadable(String),
 }
 
-const SAMPLE_RATE: &str = "a sample rate of";
-
-/// The remedy for [`Refusal::OutOfBounds`]. Converting to another codec would not change a sample
-/// rate.
-fn advice(excess: &str) -> &'static str {
-    if excess.starts_with(SAMPLE_RATE) {
-        "resample it to 48000 Hz"
-    } else {
-        "convert it to FLAC or Opus"
-    }
-}
-
 impl Refusal {
     /// Whether the file holds no audio at all. Finding such a file in a folder of songs is not an
     /// error.
     pub fn is_not_a_song(&self) -> bool {
         matches!(self, Self::NotAudio | Self::NoAudioTrack | Self::EmptyFile)
-    }
-
-    /// The refusal of a sample rate outside `min..=max`.
-    pub(crate) fn sample_rate(rate: u32, min: u32, max: u32) -> Self {
-        Self::OutOfBounds(format!("{SAMPLE_RATE} {rate} Hz (the limits are {min} and {max} Hz)"))
     }
 
     /// The refusal of a file that ends before the tables that locate its packets.
@@ -135,7 +132,7 @@ impl Refusal {
             Self::ChainedOgg => "chained_ogg",
             Self::FormatChanges(_) => "format_changes",
             Self::EditList => "edit_list",
-            Self::OutOfBounds(_) => "out_of_bounds",
+            Self::OutOfBounds(_) | Self::SampleRate { .. } => "out_of_bounds",
             Self::Unsegmentable(_) => "unsegmentable",
             Self::TooLong { .. } => "too_long",
             Self::OtherRate { .. } => "other_rate",

@@ -206,7 +206,7 @@ fn an_aiff_is_read_with_placeholder_sizes_an_author_and_other_encodings() {
 
     songs.ffmpeg("original.wav", &["-c:a", "adpcm_ima_qt"], "adpcm.aiff");
     assert!(
-        matches!(songs.inspect("adpcm.aiff"), Err(Refusal::Foreign(what)) if what.contains("ADPCM"))
+        matches!(songs.inspect("adpcm.aiff"), Err(Refusal::Foreign(what)) if what.to_string().contains("ADPCM"))
     );
 }
 
