@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::path::{Component, Path, PathBuf};
 
-use jam_files::location::{fold, is_web_address, spellings};
+use jam_files::location::{fold, fold_among, is_web_address, spellings};
 
 /// The last components of another machine's path that are looked for here.
 const SUFFIX_COMPONENTS_MAX: usize = 8;
@@ -114,9 +114,12 @@ impl Finder<'_> {
 }
 
 fn listing(folder: &Path) -> BTreeMap<String, Option<OsString>> {
+    let names = names_in(folder);
+    let fold = fold_among(&names);
+
     let mut listing = BTreeMap::new();
-    for name in names_in(folder) {
-        listing.entry(fold(&name)).and_modify(|other| *other = None).or_insert(Some(name));
+    for name in &names {
+        listing.entry(fold(name)).and_modify(|other| *other = None).or_insert(Some(name.clone()));
     }
     listing
 }

@@ -203,7 +203,8 @@ mod tests {
 
         let with_mark = format!("\u{feff}{KODI}");
         let utf16: Vec<u8> = with_mark.encode_utf16().flat_map(u16::to_be_bytes).collect();
-        let latin1: Vec<u8> = KODI.chars().map(|letter| letter as u8).collect();
+        let latin1: Vec<u8> =
+            KODI.replace("UTF-8", "ISO-8859-1").chars().map(|letter| letter as u8).collect();
         for bytes in [with_mark.as_bytes(), &utf16[..], &latin1[..]] {
             assert_eq!(Nfo::parse(&decode_text(bytes)), expected);
         }

@@ -9,7 +9,7 @@ use std::path::Path;
 use jam_media::{Artist, Details, Header, Refusal, SECTORS_PER_SEC, clean};
 
 use crate::error::ListError;
-use crate::location::fold;
+use crate::location::fold_among;
 use crate::names::{is_audio_extension, is_companion};
 
 /// The limit on the tracks, and on the files, of a sheet. A CD has up to 99, an audio book more.
@@ -55,6 +55,7 @@ impl File {
     /// tried. A match must be unambiguous.
     pub fn find<'a>(&self, sheet_name: &OsStr, siblings: &'a [OsString]) -> Option<&'a OsString> {
         let name = self.base_name();
+        let fold = fold_among(siblings);
         let stem = |name: &OsStr| fold(Path::new(name).file_stem().unwrap_or_default());
         let only = |key: &dyn Fn(&OsStr) -> String, wanted: String| {
             let fits = |other: &&OsString| !is_companion(other) && key(other) == wanted;

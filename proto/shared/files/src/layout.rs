@@ -4,7 +4,7 @@
 
 mod releases;
 
-use std::path::{Component, Path};
+use std::path::Path;
 
 use unicode_normalization::UnicodeNormalization;
 
@@ -40,7 +40,6 @@ const DASH: &str = " - ";
 
 /// The tags that a path implies. Empty text and 0 mean that it does not say.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Implied {
     /// Never empty.
     pub title: String,
@@ -89,7 +88,7 @@ impl Implied {
         }
 
         let mut implied = Self::by_folders(folders);
-        let name = names::display(path.file_name().unwrap_or_default());
+        let name = names::display_last(path);
         implied.read_name(&tidy(jam_media::title_from_file_name(&name)));
         if implied.number > 0 && !name.contains(' ') {
             implied.read_hyphens(group.as_deref());
@@ -374,10 +373,9 @@ pub fn is_within_album(folder: &Path, album: &str, artist: &str) -> bool {
 
 /// The names of the folders that may say something about a song, the innermost first.
 fn folders_of(song: &Path) -> Vec<String> {
-    let folders = song.components().rev().skip(1).map_while(|part| match part {
-        Component::Normal(name) if !names::is_litter(name) => Some(tidy(names::display(name))),
-        _ => None,
-    });
+    let has_name = |folder: &&Path| folder.file_name().is_some_and(|name| !names::is_litter(name));
+    let folders = song.ancestors().skip(1).take_while(has_name);
+    let folders = folders.map(|folder| tidy(names::display_last(folder)));
     let folders = folders.filter(|name| !names::is_audio_extension(name.as_ref()));
     folders.take_while(|name| !is_container(name)).take(FOLDERS_MAX).collect()
 }

@@ -3,6 +3,7 @@
 use std::ffi::OsStr;
 use std::path::PathBuf;
 
+use jam_media::TextDecoder;
 use jam_world::system;
 use percent_encoding::percent_decode_str;
 use unicode_normalization::UnicodeNormalization;
@@ -39,7 +40,13 @@ pub fn spellings(location: &str) -> Vec<PathBuf> {
 /// A name in a form that is the same regardless of letter case, Unicode normalisation and code
 /// page.
 pub fn fold(name: &OsStr) -> String {
-    jam_media::decode_text(name.as_encoded_bytes()).to_lowercase().nfc().collect()
+    fold_among(&[name])(name)
+}
+
+/// Returns a function like [`fold`], which detects the code page from all names of a folder.
+pub fn fold_among(names: &[impl AsRef<OsStr>]) -> impl Fn(&OsStr) -> String {
+    let decoder = TextDecoder::of(names.iter().map(|name| name.as_ref().as_encoded_bytes()));
+    move |name| decoder.decode(name.as_encoded_bytes()).to_lowercase().nfc().collect()
 }
 
 fn file_url_path(location: &str) -> Option<&str> {

@@ -5,6 +5,7 @@ use std::cmp::Ordering;
 use std::ffi::OsStr;
 use std::path::Path;
 
+use jam_media::TextDecoder;
 use unicode_normalization::UnicodeNormalization;
 
 /// A larger picture beside the songs is not read.
@@ -243,6 +244,13 @@ pub fn display(name: &OsStr) -> String {
     jam_media::clean(&jam_media::decode_text(name.as_encoded_bytes()))
 }
 
+/// As [`display`], for the last name of a path. The folders above it help to detect its code page.
+/// Its siblings do not, so that a new file renames nothing.
+pub fn display_last(path: &Path) -> String {
+    let decoder = TextDecoder::of(path.iter().map(OsStr::as_encoded_bytes));
+    jam_media::clean(&decoder.decode(path.file_name().unwrap_or_default().as_encoded_bytes()))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -288,6 +296,15 @@ mod tests {
         let ranks = ["back cover.jpg", "Cover.JPG", "folder.png", "Days - front.jpg"]
             .map(|name| cover_rank(name.as_ref()));
         assert!(ranks[0].is_none() && ranks.is_sorted_by(|a, b| a < b), "{ranks:?}");
+    }
+
+    #[test]
+    #[cfg(unix)]
+    fn folders_decide_the_code_page_of_a_short_name() {
+        let path = jam_world::system::os_str(
+            b"\xc0\xea\xf2\xf0\xe8\xf1\xe0 \xc2\xe5\xf1\xed\xe0/\xdf.mp3",
+        );
+        assert_eq!(display_last(Path::new(path)), "Я.mp3");
     }
 
     #[test]

@@ -25,6 +25,7 @@ use crate::prepare::{Prepared, prepare};
 use crate::probe::{declares_more_than, probe_within};
 use crate::refusal::unreadable;
 use crate::tags::{self, Metadata, Tags};
+use crate::text::TextDecoder;
 use crate::{ForeignFormat, Refusal, Source, caf, codec, length, matroska, mp4, ogg, sbr};
 
 /// The most frames in a packet: twice the longest that FLAC and ALAC have. An MP4 may declare any
@@ -53,6 +54,8 @@ pub(crate) struct Demux {
     pub(crate) tags: Tags,
     /// The text fields of each tag, the most trusted tag first.
     pub(crate) fields: Vec<Fields>,
+    /// It has seen the fields that declare no encoding.
+    pub(crate) text_decoder: TextDecoder,
     /// The reader reports wrong timestamps for this file (see `flac.rs`).
     has_wrong_timestamps: bool,
     pub(crate) pictures: Pictures,
@@ -89,6 +92,11 @@ pub(crate) struct PositionedPacket {
 impl Demux {
     /// Detects the file's format and reads its headers.
     pub(crate) fn open(source: Source) -> Result<Self, Refusal> {
+        Self::open_with_id3(source, Fields::default())
+    }
+
+    /// As [`Demux::open`], and corrects the tags with lofty's reading of the ID3v2 tag.
+    pub(crate) fn open_with_id3(source: Source, id3: Fields) -> Result<Self, Refusal> {
         let Prepared {
             source,
             tags,
@@ -115,7 +123,7 @@ impl Demux {
 
         let (source, allowance) = Allowance::wrap(source);
         let stream = MediaSourceStream::new(source, MediaSourceStreamOptions::default());
-        let mut demux = Self::open_stream(stream, allowance, tags, mp4)?;
+        let mut demux = Self::open_stream(stream, allowance, tags, id3, mp4)?;
 
         demux.track.num_frames = frames.or(demux.track.num_frames);
         demux.tags.add_title(matroska.as_ref().and_then(|facts| facts.title()));
@@ -127,10 +135,12 @@ impl Demux {
         stream: MediaSourceStream<'static>,
         allowance: Allowance,
         outer_tags: Vec<MetadataRevision>,
+        id3: Fields,
         mp4: Option<mp4::Facts>,
     ) -> Result<Self, Refusal> {
         let mut reader = open_reader(stream, &allowance)?;
-        let Metadata { tags, pictures, fields } = tags::read(reader.as_mut(), &outer_tags);
+        let Metadata { tags, pictures, fields, text_decoder } =
+            tags::read(reader.as_mut(), &outer_tags, id3);
 
         let mut track = match reader.default_track(TrackType::Audio) {
             Some(track) => track.clone(),
@@ -165,6 +175,7 @@ impl Demux {
             delay: 0,
             tags,
             fields,
+            text_decoder,
             has_wrong_timestamps: false,
             pictures,
             mp4,
@@ -401,7 +412,13 @@ impl Demux {
     /// Opens the stream from [`Demux::take_stream`] again, and keeps the tags.
     pub(crate) fn reopen(self, stream: MediaSourceStream<'static>) -> Result<Self, Refusal> {
         let mp4_facts = None;
-        let reopened = Self::open_stream(stream, self.allowance, self.outer_tags, mp4_facts)?;
+        let reopened = Self::open_stream(
+            stream,
+            self.allowance,
+            self.outer_tags,
+            Fields::default(),
+            mp4_facts,
+        )?;
         Ok(Self { tags: self.tags, ..reopened })
     }
 }

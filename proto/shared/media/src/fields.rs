@@ -18,7 +18,7 @@ use lofty::mpeg::MpegFile;
 use lofty::tag::{ItemKey, Tag, TagType};
 use symphonia::core::meta::{self, MetadataRevision, RawValue};
 
-use crate::text::CodePage;
+use crate::text::{TextDecoder, latin1_bytes};
 use crate::{Source, aiff, id3, riff};
 
 /// The most fields that are kept from one tag.
@@ -35,6 +35,14 @@ pub(crate) struct Fields(Vec<Field>);
 struct Field {
     key: ItemKey,
     text: String,
+    /// The bytes of a text that was read as Latin-1, although its encoding is unknown.
+    undeclared: Option<Vec<u8>>,
+}
+
+impl Field {
+    fn new(key: ItemKey, text: String) -> Self {
+        Self { key, text, undeclared: None }
+    }
 }
 
 impl Fields {
@@ -49,7 +57,7 @@ impl Fields {
             let tag = read_id3(source)?;
 
             // Text that is marked as Latin-1 is often in another code page.
-            let legacy_texts: BTreeSet<String> = (&tag)
+            let latin1_texts: BTreeSet<String> = (&tag)
                 .into_iter()
                 .filter_map(latin1_text)
                 .flat_map(|text| text.split('\0'))
@@ -57,16 +65,9 @@ impl Fields {
                 .take(FIELDS_MAX)
                 .map(str::to_owned)
                 .collect();
-            let code_page = CodePage::of(legacy_texts.iter().map(String::as_str));
 
             let mut fields = Self::of_tag(&tag.into());
-            for field in fields.0.iter_mut().filter(|field| !field.text.is_ascii()) {
-                field.text = if legacy_texts.contains(&field.text) {
-                    code_page.repair(&field.text)
-                } else {
-                    id3::fix_declared_byte_order(&field.text)
-                };
-            }
+            fields.mark_undeclared(|text| latin1_texts.contains(text));
             Some(fields)
         })
     }
@@ -79,7 +80,7 @@ impl Fields {
 
             let mut fields = Self::of_tag(&tag.into());
             if let Some(text) = bpm {
-                fields.0.push(Field { key: ItemKey::IntegerBpm, text });
+                fields.0.push(Field::new(ItemKey::IntegerBpm, text));
             }
             Some(fields)
         })
@@ -97,28 +98,45 @@ impl Fields {
                 RawValue::StringList(list) => list.as_slice(),
                 _ => &[],
             };
-            values.iter().map(move |value| Field { key, text: value.clone() })
+            values.iter().map(move |value| Field::new(key, value.clone()))
         });
         Self(fields.take(FIELDS_MAX).collect())
     }
 
-    /// Detects the real encoding of fields that were read as Latin-1, and decodes them again.
-    pub(crate) fn repaired(mut self) -> Self {
-        let code_page = CodePage::of(self.0.iter().map(|field| field.text.as_str()));
-        for field in &mut self.0 {
-            field.text = code_page.repair(&field.text);
+    /// Marks the fields that were read as Latin-1 for [`decode_undeclared`].
+    pub(crate) fn mark_undeclared(&mut self, is_undeclared: impl Fn(&str) -> bool) {
+        for field in self.0.iter_mut().filter(|field| is_undeclared(&field.text)) {
+            field.undeclared = latin1_bytes(&field.text);
         }
-        self
     }
 
     /// Converts a tag that lofty has read. Zero bytes separate the values of one field.
     fn of_tag(tag: &Tag) -> Self {
         let texts = tag.items().filter_map(|item| Some((item.key(), item.value().text()?)));
         let fields = texts.flat_map(|(key, text)| {
-            text.split('\0').map(move |value| Field { key, text: value.to_owned() })
+            text.split('\0').map(move |value| Field::new(key, value.to_owned()))
         });
         Self(fields.take(FIELDS_MAX).collect())
     }
+}
+
+/// Decodes the marked fields of all of a file's tags in one encoding. Returns the decoder, for the
+/// file's other texts.
+pub(crate) fn decode_undeclared(tags: &mut [Fields]) -> TextDecoder {
+    let fields = tags.iter().flat_map(|tag| &tag.0);
+    let mut texts = Vec::from_iter(fields.filter_map(|field| field.undeclared.as_deref()));
+    // ID3v1 repeats the start of each field. It may cut a character in two, which would rule out
+    // the true encoding.
+    texts.sort_by(|one, other| other.cmp(one));
+    texts.dedup_by(|start, whole| whole.starts_with(start));
+    let decoder = TextDecoder::of(texts);
+
+    for field in tags.iter_mut().flat_map(|tag| &mut tag.0) {
+        if let Some(bytes) = field.undeclared.take() {
+            field.text = decoder.decode(&bytes);
+        }
+    }
+    decoder
 }
 
 /// Reads the tempo, which lofty's format-independent tag omits because it is an integer. Taggers
@@ -161,11 +179,14 @@ fn is_lyrics(name: &str) -> bool {
 
 /// The text of an ID3 frame, if it is marked as Latin-1.
 fn latin1_text<'a>(frame: &'a Frame<'static>) -> Option<&'a str> {
-    match frame {
-        Frame::Text(frame) if frame.encoding == TextEncoding::Latin1 => Some(&frame.value),
-        Frame::UserText(frame) if frame.encoding == TextEncoding::Latin1 => Some(&frame.content),
-        _ => None,
-    }
+    let (encoding, text) = match frame {
+        Frame::Text(frame) => (frame.encoding, &frame.value),
+        Frame::UserText(frame) => (frame.encoding, &frame.content),
+        Frame::Comment(frame) => (frame.encoding, &frame.content),
+        Frame::UnsynchronizedText(frame) => (frame.encoding, &frame.content),
+        _ => return None,
+    };
+    (encoding == TextEncoding::Latin1).then_some(text)
 }
 
 /// Parses the ID3v2 tag at the start of a file, or in a chunk of a WAV or AIFF file.

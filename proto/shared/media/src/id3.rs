@@ -1,10 +1,9 @@
-//! Finds the extent of ID3v2 tags, hides huge ones, and repairs their UTF-16 text.
+//! Finds the extent of ID3v2 tags, and hides huge ones.
 //!
 //! Symphonia 0.6 reads each leading tag into memory as a whole, and each of its pictures twice.
 //! None of its readers honours the options for limits. A tag may have 256 MiB, and there may be
 //! several.
 
-use std::collections::BTreeSet;
 use std::io::{self, Read, Seek, SeekFrom};
 
 use crate::Source;
@@ -14,8 +13,6 @@ use crate::part::Part;
 /// size in memory.
 pub(crate) const TAG_BYTES_MAX: u64 = 16 << 20;
 const HEADER_BYTES: u64 = 10;
-/// Fewer letters than this may be the swapped bytes of a Chinese word.
-const CONVINCING_LETTERS_MIN: usize = 3;
 
 /// Hides the file's leading ID3v2 tags if together they exceed [`TAG_BYTES_MAX`].
 pub(crate) fn without_huge_tags(mut source: Source) -> io::Result<Source> {
@@ -55,59 +52,6 @@ pub(crate) fn tag_bytes(head: &[u8; 10]) -> Option<u64> {
     let has_footer = flags & 0x10 != 0;
     let footer_bytes = if has_footer { HEADER_BYTES } else { 0 };
     Some(HEADER_BYTES + size + footer_bytes)
-}
-
-/// Repairs little-endian UTF-16 that lacked a byte order mark and was therefore read as big-endian.
-/// The bytes are swapped if that gives more letters of common scripts.
-pub(crate) fn fix_byte_order(text: &str) -> String {
-    if text.is_ascii() {
-        return text.to_owned();
-    }
-
-    let units: Vec<u16> = text.encode_utf16().map(u16::swap_bytes).collect();
-    let Ok(swapped) = String::from_utf16(&units) else { return text.to_owned() };
-
-    // Correct text in a rarer script becomes Han or Hangul when it is swapped. It then loses its
-    // Latin letters, or is scattered over more blocks.
-    let latin = |text: &str| text.chars().filter(|c| (' '..='\u{17f}').contains(c)).count();
-    if latin(&swapped) < latin(text) || block_count(&swapped) > block_count(text) {
-        return text.to_owned();
-    }
-
-    // Byte-swapped Latin looks like Han, which is common too. So a Latin word wins a tie.
-    let common = |text: &str| text.chars().filter(|c| is_common(*c)).count();
-    let plausibility = |text: &str| (common(text), latin(text) == text.chars().count());
-    if plausibility(&swapped) > plausibility(text) { swapped } else { text.to_owned() }
-}
-
-/// Like [`fix_byte_order`], for text whose frame declares its encoding properly. That is rarely
-/// wrong, so the swap must give words of an alphabet.
-pub(crate) fn fix_declared_byte_order(text: &str) -> String {
-    let fixed = fix_byte_order(text);
-    let letters = fixed.chars().filter(|c| *c < '\u{1000}' && is_common(*c)).count();
-    let is_convincing = letters >= CONVINCING_LETTERS_MIN && 2 * letters > fixed.chars().count();
-    if is_convincing { fixed } else { text.to_owned() }
-}
-
-/// How many blocks of 256 code units a text uses. An alphabet fits into one or two.
-fn block_count(text: &str) -> usize {
-    text.encode_utf16().map(|unit| unit >> 8).collect::<BTreeSet<_>>().len()
-}
-
-/// Whether a character belongs to a widely used script.
-fn is_common(c: char) -> bool {
-    matches!(
-        c,
-        ' '..='\u{17f}' // Latin
-            | '\u{370}'..='\u{52f}' // Greek and Cyrillic
-            | '\u{590}'..='\u{6ff}' // Hebrew and Arabic
-            | '\u{900}'..='\u{97f}' // Devanagari
-            | '\u{e00}'..='\u{e7f}' // Thai
-            | '\u{2600}'..='\u{27bf}' // Symbols and dingbats
-            | '\u{3040}'..='\u{30ff}' // Kana
-            | '\u{4e00}'..='\u{9fff}' // Han
-            | '\u{ac00}'..='\u{d7a3}' // Hangul
-    )
 }
 
 #[cfg(test)]

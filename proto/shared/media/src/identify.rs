@@ -48,7 +48,7 @@ pub(crate) fn open(mut source: Source) -> Result<Demux, Refusal> {
     }
 
     let id3 = Fields::of_id3(&mut source);
-    let mut demux = Demux::open(source)?;
+    let demux = Demux::open_with_id3(source, id3)?;
 
     // A WAV or AIFF header counts only at the start of the file. Zeros may precede it, because some
     // taggers write more padding than their tag's size says.
@@ -62,9 +62,6 @@ pub(crate) fn open(mut source: Source) -> Result<Demux, Refusal> {
     if is_false_match {
         return Err(Refusal::NotAudio);
     }
-
-    demux.tags.correct(&id3);
-    demux.fields.insert(0, id3);
     Ok(demux)
 }
 

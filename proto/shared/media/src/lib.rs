@@ -103,7 +103,7 @@ pub use segments::{
 };
 pub use symphonia::core::io::MediaSource;
 pub use tags::{Tags, clean, title_from_file_name};
-pub use text::decode_text;
+pub use text::{TextDecoder, decode_text};
 pub use types::{HEAD_BYTES, picture_type, song_type};
 
 /// Where a song's bytes come from.

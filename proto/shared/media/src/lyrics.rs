@@ -9,7 +9,7 @@ use symphonia::core::formats::well_known::FORMAT_ID_ISOMP4;
 
 use crate::fields::{Fields, read_id3};
 use crate::header::guarded;
-use crate::text::CodePage;
+use crate::text::{TextDecoder, latin1_bytes};
 use crate::{Refusal, Source, identify};
 
 const NEWLINES: [char; 2] = ['\r', '\n'];
@@ -29,9 +29,10 @@ pub fn read_lyrics(source: Source) -> Result<Vec<String>, Refusal> {
         }
 
         let id3 = read_id3(&mut file.open()).unwrap_or_default();
+        let sample_rate = demux.sample_rate();
         let mut texts: Vec<_> = (&id3)
             .into_iter()
-            .filter_map(|frame| lyrics_in_frame(frame, demux.sample_rate()))
+            .filter_map(|frame| lyrics_in_frame(frame, sample_rate, &mut demux.text_decoder))
             .collect();
 
         for fields in &demux.fields {
@@ -50,7 +51,11 @@ pub fn read_lyrics(source: Source) -> Result<Vec<String>, Refusal> {
 }
 
 /// The lyrics in an ID3 frame, if it is a `USLT` frame (plain) or a `SYLT` frame (synchronized).
-fn lyrics_in_frame(frame: &Frame<'_>, sample_rate: u32) -> Option<String> {
+fn lyrics_in_frame(
+    frame: &Frame<'_>,
+    sample_rate: u32,
+    decoder: &mut TextDecoder,
+) -> Option<String> {
     let (encoding, text) = match frame {
         Frame::UnsynchronizedText(uslt) => (uslt.encoding, uslt.content.to_string()),
         Frame::Binary(binary) if frame.id_str() == "SYLT" => {
@@ -63,10 +68,13 @@ fn lyrics_in_frame(frame: &Frame<'_>, sample_rate: u32) -> Option<String> {
         _ => return None,
     };
 
-    Some(match encoding {
-        TextEncoding::Latin1 => CodePage::of(std::iter::once(text.as_str())).repair(&text),
-        _ => text,
-    })
+    if encoding != TextEncoding::Latin1 {
+        return Some(text);
+    }
+
+    let bytes = latin1_bytes(&text)?;
+    decoder.add(&bytes);
+    Some(decoder.decode(&bytes))
 }
 
 /// Converts synchronized lyrics to LRC. If newlines mark where lines begin, the entries are

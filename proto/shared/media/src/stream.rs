@@ -7,7 +7,6 @@
 mod chain;
 mod frames;
 mod sniff;
-mod titles;
 
 use std::io::{self, Cursor, Read};
 
@@ -19,7 +18,6 @@ use crate::downmix::Downmix;
 use chain::Chain;
 use frames::Frames;
 pub use sniff::{Content, sniff};
-pub use titles::{TitleDecoder, undo_double_encoding};
 
 /// The bytes of a stream. Reads may block.
 pub type Bytes = Box<dyn Read + Send + Sync>;

@@ -3,13 +3,13 @@
 use lofty::tag::ItemKey;
 use symphonia::core::formats::{FormatReader, Track};
 use symphonia::core::meta::well_known::{
-    METADATA_ID_APEV1, METADATA_ID_APEV2, METADATA_ID_ID3V1, METADATA_ID_ID3V2, METADATA_ID_WAVE,
+    METADATA_ID_APEV1, METADATA_ID_APEV2, METADATA_ID_ID3V1, METADATA_ID_WAVE,
 };
 use symphonia::core::meta::{MetadataId, MetadataRevision, RawValue, StandardTag, Tag};
 
 use crate::cover::Pictures;
-use crate::fields::Fields;
-use crate::id3::fix_byte_order;
+use crate::fields::{Fields, decode_undeclared};
+use crate::text::TextDecoder;
 
 /// The tags of a song that Jam displays or sorts by.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -35,6 +35,8 @@ pub(crate) struct Metadata {
     pub(crate) pictures: Pictures,
     /// The text fields of each tag, the most trusted tag first.
     pub(crate) fields: Vec<Fields>,
+    /// It has seen the fields that declare no encoding.
+    pub(crate) text_decoder: TextDecoder,
 }
 
 /// The gapless playback information that iTunes writes into a comment named `iTunSMPB`.
@@ -75,8 +77,13 @@ pub fn title_from_file_name(name: &str) -> String {
     if title.is_empty() { "Untitled".to_owned() } else { title }
 }
 
-/// Merges the tags that the demuxer has read with `outer_tags`, which it has not seen.
-pub(crate) fn read(reader: &mut dyn FormatReader, outer_tags: &[MetadataRevision]) -> Metadata {
+/// Merges the tags that the demuxer has read with `outer_tags`, which it has not seen, and with
+/// `id3`, which is lofty's reading of the ID3v2 tag.
+pub(crate) fn read(
+    reader: &mut dyn FormatReader,
+    outer_tags: &[MetadataRevision],
+    id3: Fields,
+) -> Metadata {
     // A later revision comes from a tag that is nearer to the audio. The first value of a field
     // wins.
     let mut metadata = reader.metadata();
@@ -85,28 +92,38 @@ pub(crate) fn read(reader: &mut dyn FormatReader, outer_tags: &[MetadataRevision
     revisions.extend_from_slice(outer_tags);
     revisions.sort_by_key(|revision| rank(revision.info.metadata));
 
-    let mut tags = Tags::default();
-    let mut pictures = Pictures::default();
-    let mut all_fields = Vec::new();
+    let mut all_fields = vec![id3];
     for revision in &revisions {
         let mut fields = Fields::of_revision(revision);
-        // These formats do not declare their text encoding.
-        if matches!(revision.info.metadata, METADATA_ID_ID3V1 | METADATA_ID_WAVE) {
-            fields = fields.repaired();
-            tags.take_text(&fields, |_, _| false);
+        fields.mark_undeclared(|_| !declares_encoding(revision));
+        all_fields.push(fields);
+    }
+    let text_decoder = decode_undeclared(&mut all_fields);
+    let id3 = &all_fields[0];
+    let revision_fields = &all_fields[1..];
+
+    let mut tags = Tags::default();
+    let mut pictures = Pictures::default();
+    for (revision, fields) in revisions.iter().zip(revision_fields) {
+        if !declares_encoding(revision) {
+            tags.take_text(fields, |_, _| false);
         }
         tags.add(revision);
-        tags.add_numbers(&fields);
-        all_fields.push(fields);
+        tags.add_numbers(fields);
         pictures.add_revision(revision);
     }
 
     // A missing artist is taken from the list of artists, or else from the album's artist.
     if tags.artist.is_none() {
-        let listed = all_fields.iter().flat_map(|fields| fields.values(ItemKey::TrackArtists));
+        let listed = revision_fields.iter().flat_map(|fields| fields.values(ItemKey::TrackArtists));
         tags.artist = join_distinct(listed.map(clean)).or_else(|| tags.album_artist.clone());
     }
-    Metadata { tags, pictures, fields: all_fields }
+    tags.correct(id3);
+    Metadata { tags, pictures, fields: all_fields, text_decoder }
+}
+
+fn declares_encoding(revision: &MetadataRevision) -> bool {
+    !matches!(revision.info.metadata, METADATA_ID_ID3V1 | METADATA_ID_WAVE)
 }
 
 /// Orders tags by trust. The container's own tags and ID3v2 come first, then APE. ID3v1 holds only
@@ -121,7 +138,7 @@ fn rank(kind: MetadataId) -> u8 {
 
 impl Tags {
     /// Repairs what the demuxer lost or garbled, using lofty's reading of the same ID3v2 tag.
-    pub(crate) fn correct(&mut self, id3: &Fields) {
+    fn correct(&mut self, id3: &Fields) {
         let is_artist_from_album =
             self.artist == self.album_artist && id3.values(ItemKey::TrackArtist).next().is_none();
 
@@ -178,7 +195,6 @@ impl Tags {
     fn add(&mut self, revision: &MetadataRevision) {
         let per_track = revision.per_track.iter().flat_map(|track| &track.metadata.tags);
         let tags = || revision.media.tags.iter().chain(per_track.clone());
-        let is_id3 = revision.info.metadata == METADATA_ID_ID3V2;
 
         let fields = [
             (Field::Title, &mut self.title),
@@ -188,7 +204,7 @@ impl Tags {
         ];
         for (field, text) in fields {
             if text.is_none() {
-                *text = join_distinct(tags().flat_map(|tag| field.values(tag, is_id3)));
+                *text = join_distinct(tags().flat_map(|tag| field.values(tag)));
             }
         }
 
@@ -218,13 +234,12 @@ enum Field {
 
 impl Field {
     /// The values that one entry of a tag has for this field.
-    fn values(self, tag: &Tag, is_id3: bool) -> Vec<String> {
+    fn values(self, tag: &Tag) -> Vec<String> {
         // `ARTISTS` lists the names that the credit already has.
         if tag.raw.key.to_ascii_uppercase().ends_with("ARTISTS") {
             return Vec::new();
         }
 
-        let repaired = |text: &str| if is_id3 { clean(&fix_byte_order(text)) } else { clean(text) };
         let standard_value = match (&tag.std, self) {
             (Some(StandardTag::TrackTitle(text)), Self::Title)
             | (Some(StandardTag::Artist(text)), Self::Artist)
@@ -233,20 +248,20 @@ impl Field {
             _ => None,
         };
         if let Some(text) = standard_value {
-            return vec![repaired(text)];
+            return vec![clean(text)];
         }
 
         match &tag.raw.value {
             // Symphonia maps several values to a standard tag only if they are separate entries.
             RawValue::StringList(list) if self.is_named(&tag.raw.key) => {
-                list.iter().map(|text| repaired(text)).collect()
+                list.iter().map(|text| clean(text)).collect()
             }
             // The `AUTH` chunk of an AIFF file names the artist, not a program.
             RawValue::String(text) if self == Self::Artist && tag.raw.key == "AUTH" => {
                 vec![clean(text)]
             }
             RawValue::String(text) if self == Self::AlbumArtist && is_album_artist(tag) => {
-                vec![repaired(text)]
+                vec![clean(text)]
             }
             // Matroska specifies a `TITLE` at the album's level, but many programs write `ALBUM`.
             RawValue::String(text)
@@ -367,22 +382,5 @@ mod tests {
         assert_eq!(title_from_file_name(".hidden"), ".hidden");
         assert_eq!(title_from_file_name(""), "Untitled");
         assert_eq!(title_from_file_name("a\u{202e}3pm.exe"), "a 3pm");
-    }
-
-    #[test]
-    fn swapped_utf16_is_repaired_and_correct_text_is_kept() {
-        for text in ["Title", "夜に駆ける", "Кино", "Ünïcode — quotes “…”", "노래", ""]
-        {
-            assert_eq!(fix_byte_order(text), text);
-
-            // Half of all Hangul becomes Han when swapped, so the byte order can't be detected.
-            if text == "노래" {
-                continue;
-            }
-            let swapped: Vec<u16> = text.encode_utf16().map(u16::swap_bytes).collect();
-            if let Ok(swapped) = String::from_utf16(&swapped) {
-                assert_eq!(fix_byte_order(&swapped), text);
-            }
-        }
     }
 }

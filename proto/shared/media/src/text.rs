@@ -1,154 +1,138 @@
-//! Decodes text whose encoding is not stated, or is stated wrongly: old tags, playlists and cue
-//! sheets.
-
-use std::ops::RangeInclusive;
+//! Turns bytes into text. A byte order mark or an XML declaration gives the encoding. Other text is
+//! UTF-8 if it is valid as that, and otherwise in the code page that chardetng detects.
 
 use chardetng::{EncodingDetector, Iso2022JpDetection, Utf8Detection};
-use encoding_rs::{Encoding, SHIFT_JIS, UTF_8, UTF_16BE, UTF_16LE, WINDOWS_1252};
+use encoding_rs::{Encoding, UTF_8};
+use quick_xml::Reader;
+use quick_xml::events::Event;
 
-/// The most bytes that the detector is given, counted from the first one outside ASCII.
-const SAMPLE_BYTES: usize = 64 << 10;
-/// With this many bytes outside ASCII, the detector needs no other evidence.
-const RELIABLE_BYTES: usize = 16;
+/// The most bytes that the detector is given, which bounds its time.
+const SAMPLE_BYTES_MAX: usize = 1 << 20;
+/// chardetng is tuned for whole pages. From fewer bytes outside ASCII than this, it reads `Mylène`
+/// as `Mylčne`, unless it has a prior. On more text, a prior would rule out Polish and Turkish.
+const EVIDENCE_BYTES_MIN: usize = 6;
+/// chardetng takes its prior as a top-level domain. Of those that expect Windows-1252, this one
+/// still lets a word such as `Кино` through.
+const PRIOR: &[u8] = b"is";
 
-/// Decodes UTF-8, UTF-16, or a detected code page. A byte order mark is removed.
+/// Decodes a whole file, or another text that stands alone. A byte order mark is removed.
 pub fn decode_text(bytes: &[u8]) -> String {
-    let encoding = utf16(bytes).unwrap_or_else(|| code_page(bytes));
-    // `decode` lets a byte order mark override the encoding.
-    let (text, ..) = encoding.decode(bytes);
-    text.into_owned()
+    TextDecoder::of([bytes]).decode(bytes)
 }
 
-/// Detects UTF-16 without a byte order mark, if it starts with two ASCII characters.
-fn utf16(bytes: &[u8]) -> Option<&'static Encoding> {
-    match bytes {
-        [1..=127, 0, 1..=127, 0, ..] => Some(UTF_16LE),
-        [0, 1..=127, 0, 1..=127, ..] => Some(UTF_16BE),
-        _ => None,
+/// Decodes texts that have one source, such as the tags of a file or the titles of a station. One
+/// of them is often too short to show its code page, so the detector gets them all.
+pub struct TextDecoder {
+    detector: Box<EncodingDetector>,
+    sample_bytes_left: usize,
+    non_ascii_bytes: usize,
+}
+
+impl Default for TextDecoder {
+    fn default() -> Self {
+        let detector = Box::new(EncodingDetector::new(Iso2022JpDetection::Deny));
+        Self { detector, sample_bytes_left: SAMPLE_BYTES_MAX, non_ascii_bytes: 0 }
     }
 }
 
-/// The encoding of 8-bit text. Detection is unreliable on a few letters, so short text that is
-/// plausible as Windows-1252 is read as that.
-pub(crate) fn code_page(bytes: &[u8]) -> &'static Encoding {
-    if std::str::from_utf8(bytes).is_ok() {
-        return UTF_8;
+impl TextDecoder {
+    /// A decoder that has seen these texts.
+    pub fn of<'a>(texts: impl IntoIterator<Item = &'a [u8]>) -> Self {
+        let mut decoder = Self::default();
+        for text in texts {
+            decoder.add(text);
+        }
+        decoder
     }
 
-    let first_non_ascii = Encoding::ascii_valid_up_to(bytes);
-    let sample = &bytes[..bytes.len().min(first_non_ascii + SAMPLE_BYTES)];
-    if has_kana(sample) {
-        return SHIFT_JIS;
-    }
+    /// Gives the detector a text, unless its encoding is known.
+    pub fn add(&mut self, text: &[u8]) {
+        if known_encoding(text).is_some() {
+            return;
+        }
 
-    let non_ascii_bytes = sample.iter().filter(|byte| !byte.is_ascii()).count();
-    if non_ascii_bytes < RELIABLE_BYTES && looks_western(sample) {
-        return WINDOWS_1252;
-    }
-
-    let mut detector = EncodingDetector::new(Iso2022JpDetection::Deny);
-    detector.feed(sample, sample.len() == bytes.len());
-    detector.guess(None, Utf8Detection::Allow)
-}
-
-/// Whether the bytes are Shift JIS with a good share of kana. The detector mistakes hiragana for
-/// Cyrillic in code page 866, where every other letter would be a capital В.
-fn has_kana(bytes: &[u8]) -> bool {
-    let text = SHIFT_JIS.decode_without_bom_handling(bytes).0;
-    let count = |range: RangeInclusive<char>| text.chars().filter(|c| range.contains(c)).count();
-    let kana = count('ぁ'..='ー');
-    let non_ascii = count('\u{80}'..=char::MAX);
-
-    // Other code pages decode to half-width katakana and errors. A few are tolerated, since ID3v1
-    // may truncate a character.
-    let suspicious = count('\u{ff61}'..='\u{ff9f}') + count('\u{fffd}'..='\u{fffd}');
-    kana >= 2 && kana * 2 >= non_ascii && kana > suspicious * 3
-}
-
-/// Whether the bytes are plausible as Windows-1252. Western words never have four accented letters
-/// in a row, or a symbol before a letter.
-fn looks_western(bytes: &[u8]) -> bool {
-    let text: Vec<char> = WINDOWS_1252.decode_without_bom_handling(bytes).0.chars().collect();
-    let is_symbol = |c: char| "ƒ‚†‡ˆ‰¢¤¥¦§¨¬¯±³¶¸¹¼½¾÷".contains(c);
-
-    let has_control = text.iter().any(|c| ('\u{80}'..='\u{9f}').contains(c));
-    let has_accent_run = text.windows(4).any(|run| run.iter().all(|c| !c.is_ascii()));
-    let has_symbol_before_letter =
-        text.windows(2).any(|pair| is_symbol(pair[0]) && pair[1].is_alphabetic());
-    !has_control && !has_accent_run && !has_symbol_before_letter
-}
-
-/// The real encoding of a tag whose bytes were read as Latin-1.
-#[derive(Clone, Copy)]
-pub(crate) struct CodePage(&'static Encoding);
-
-impl CodePage {
-    /// Detects the encoding from all fields together, since one field is often too short.
-    pub(crate) fn of<'a>(fields: impl Iterator<Item = &'a str>) -> Self {
-        let fields = fields.filter_map(latin1_bytes).filter(|bytes| as_utf8(bytes).is_none());
-        let mut sample = fields.collect::<Vec<_>>().join(&b' ');
-        sample.push(b' ');
-        Self(code_page(&sample))
-    }
-
-    /// Decodes a field again, as UTF-8 if that is valid, and otherwise in this code page.
-    pub(crate) fn repair(self, field: &str) -> String {
-        let Some(bytes) = latin1_bytes(field) else { return field.to_owned() };
-        match as_utf8(&bytes) {
-            Some(text) => text.trim_start_matches('\u{feff}').to_owned(),
-            None => self.0.decode_without_bom_handling(&bytes).0.into_owned(),
+        let lines = text.split(|byte| *byte == b'\n').filter(|line| !line.is_ascii());
+        for part in lines.flat_map(|line| [line, b"\n"]) {
+            let part = &part[..part.len().min(self.sample_bytes_left)];
+            self.sample_bytes_left -= part.len();
+            self.non_ascii_bytes += part.iter().filter(|byte| !byte.is_ascii()).count();
+            self.detector.feed(part, false);
         }
     }
-}
 
-/// Reads the bytes as UTF-8. A full ID3v1 field may end in the middle of a character.
-fn as_utf8(bytes: &[u8]) -> Option<&str> {
-    const ID3V1_FIELD_BYTES: usize = 30;
-
-    match std::str::from_utf8(bytes) {
-        Ok(text) => Some(text),
-        Err(error) if error.error_len().is_none() && bytes.len() == ID3V1_FIELD_BYTES => {
-            std::str::from_utf8(&bytes[..error.valid_up_to()]).ok().filter(|text| !text.is_ascii())
-        }
-        Err(_) => None,
+    /// Decodes one of the texts. A byte order mark is removed.
+    pub fn decode(&self, text: &[u8]) -> String {
+        let prior = (self.non_ascii_bytes < EVIDENCE_BYTES_MIN).then_some(PRIOR);
+        let detected = || self.detector.guess(prior, Utf8Detection::Deny);
+        let encoding = known_encoding(text).unwrap_or_else(detected);
+        encoding.decode_with_bom_removal(text).0.into_owned()
     }
 }
 
-/// Recovers the bytes of text that was read as Latin-1. Returns `None` for any other text.
-fn latin1_bytes(text: &str) -> Option<Vec<u8>> {
+fn known_encoding(text: &[u8]) -> Option<&'static Encoding> {
+    let marked = Encoding::for_bom(text).map(|(encoding, _)| encoding);
+    marked
+        .or_else(|| declared_in_xml(text))
+        .or_else(|| str::from_utf8(text).is_ok().then_some(UTF_8))
+}
+
+fn declared_in_xml(text: &[u8]) -> Option<&'static Encoding> {
+    let Ok(Event::Decl(declaration)) = Reader::from_reader(text.trim_ascii_start()).read_event()
+    else {
+        return None;
+    };
+
+    let label = declaration.encoding()?.ok()?;
+    // A declaration that is readable as ASCII is not in UTF-16, which this turns into UTF-8.
+    Encoding::for_label(&label).map(Encoding::output_encoding)
+}
+
+/// Recovers the bytes of text that a parser of tags has read as Latin-1. Returns `None` for any
+/// other text.
+pub(crate) fn latin1_bytes(text: &str) -> Option<Vec<u8>> {
     text.chars().map(|c| u8::try_from(c).ok()).collect()
 }
 
 #[cfg(test)]
 mod tests {
-    use encoding_rs::{GBK, IBM866, WINDOWS_1251};
+    use encoding_rs::{ISO_8859_15, WINDOWS_1251, WINDOWS_1252};
 
     use super::*;
 
     #[test]
-    fn hiragana_and_cyrillic_are_told_apart() {
-        let japanese = [
-            "さくら",
-            "あい",
-            "ありがとう",
-            "おかえり",
-            "赤いくつ",
-            "うたかた (Live)",
-            "いのちの歌",
-            "恋するうた",
-            "青い空",
-        ];
-        let others = [
-            (IBM866, "Весна на улице"),
-            (IBM866, "Валя Ветрова"),
-            (WINDOWS_1251, "Весна на улице"),
-            (GBK, "让一切随风"),
-        ];
-
-        for (encoding, title) in japanese.map(|title| (SHIFT_JIS, title)).into_iter().chain(others)
+    fn short_names_are_read_alone() {
+        for name in
+            ["Björk", "Motörhead", "Sigur Rós", "Beyoncé", "Mötley Crüe", "Café", "Mylène", "MØ"]
         {
-            let field: String = encoding.encode(title).0.iter().copied().map(char::from).collect();
-            assert_eq!(CodePage::of([field.as_str()].into_iter()).repair(&field), title);
+            assert_eq!(decode_text(&WINDOWS_1252.encode(name).0), name);
         }
+        assert_eq!(decode_text(&WINDOWS_1251.encode("Кино").0), "Кино");
+    }
+
+    #[test]
+    fn other_texts_decide_the_code_page_of_a_short_one() {
+        let short = WINDOWS_1251.encode("Я").0;
+        let long = WINDOWS_1251.encode("Весна на улице, и снова светит солнце").0;
+        let utf8 = "Björk".as_bytes();
+        assert_ne!(decode_text(&short), "Я");
+
+        let decoder = TextDecoder::of([&*short, utf8, &*long]);
+        assert_eq!([decoder.decode(&short), decoder.decode(utf8)], ["Я", "Björk"]);
+    }
+
+    #[test]
+    fn a_declaration_counts_unless_a_byte_order_mark_precedes_it() {
+        let text = "<?xml version='1.0' encoding='ISO-8859-15'?><a>5 €</a>";
+        assert_eq!(decode_text(&ISO_8859_15.encode(text).0), text);
+        assert_eq!(decode_text(format!("\u{feff}{text}").as_bytes()), text);
+
+        let converted = text.replace("ISO-8859-15", "utf-16");
+        assert_eq!(decode_text(converted.as_bytes()), converted);
+    }
+
+    #[test]
+    fn lines_of_ascii_do_not_use_up_the_sample() {
+        let text = "a.mp3\n".repeat(SAMPLE_BYTES_MAX / 5) + "Весна на улице.mp3";
+        assert!(decode_text(&WINDOWS_1251.encode(&text).0) == text);
     }
 }

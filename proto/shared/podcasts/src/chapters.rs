@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::{text, xml};
+use crate::text;
 
 /// The most chapters that one episode may have.
 pub const CHAPTERS_MAX: usize = 300;
@@ -19,7 +19,7 @@ pub struct Chapter {
 
 /// Reads the JSON file that a `podcast:chapters` element links to. Invalid parts are left out.
 pub fn of_json(bytes: &[u8]) -> Vec<Chapter> {
-    let file: Value = serde_json::from_str(&xml::decode(bytes)).unwrap_or_default();
+    let file: Value = serde_json::from_str(&jam_media::decode_text(bytes)).unwrap_or_default();
     let listed =
         file["chapters"].as_array().into_iter().flatten().filter(|chapter| chapter["toc"] != false);
     let read = listed.filter_map(|chapter| {

@@ -16,7 +16,7 @@ use url::Url;
 use self::prepare::{Extras, Prepared, prepare};
 use crate::chapters::Chapter;
 use crate::secrets::Secrets;
-use crate::{Error, key, text, xml};
+use crate::{Error, key, text};
 
 const EPISODES_MAX: usize = 20_000;
 const TITLE_BYTES_MAX: usize = 300;
@@ -64,7 +64,7 @@ pub struct Episode {
 /// Reads a feed that has had all of `urls`, and that came from `base` after redirects. Also returns
 /// the new address that it announces.
 pub fn parse(bytes: &[u8], urls: &[Url], base: &Url) -> Result<(Feed, Option<Url>), Error> {
-    let Prepared { document, channel, mut items } = prepare(xml::decode(bytes))?;
+    let Prepared { document, channel, mut items } = prepare(jam_media::decode_text(bytes))?;
     let parsed = catch_unwind(|| {
         let parser = Builder::new().base_uri(Some(base)).id_generator(|_, _, _| String::new());
         let parser = parser.timestamp_parser(date::parse).sanitize_content(false);

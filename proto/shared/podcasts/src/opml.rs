@@ -28,7 +28,7 @@ pub fn parse(bytes: &[u8]) -> Result<Vec<Outline>, Error> {
 
     let mut feeds = Vec::new();
     let mut seen = BTreeSet::new();
-    xml::walk(&xml::decode(bytes), "OPML file", &mut |event, _, _| {
+    xml::walk(&jam_media::decode_text(bytes), "OPML file", &mut |event, _, _| {
         if let Event::Start(tag) = event
             && let Some(url) = xml::attribute(tag, "xmlUrl")
             && seen.insert(url.clone())

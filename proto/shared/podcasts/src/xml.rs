@@ -1,6 +1,5 @@
 //! Reads XML as publishers write it. Entities from a DTD are never expanded.
 
-use encoding_rs::{Encoding, UTF_8};
 use quick_xml::Reader;
 use quick_xml::events::{BytesStart, Event};
 
@@ -11,33 +10,6 @@ const DEPTH_MAX: usize = 64;
 const ELEMENTS_MAX: usize = 1_000_000;
 /// Parsers compare each attribute of a tag with all before it.
 const TAG_BYTES_MAX: usize = 32 << 10;
-
-/// Decodes a document. Valid UTF-8 overrides a declared encoding, which is often wrong.
-pub(crate) fn decode(bytes: &[u8]) -> String {
-    let head = String::from_utf8_lossy(&bytes[..bytes.len().min(100)]);
-    let label = head.split_once("encoding=").and_then(|(_, rest)| rest.split(['"', '\'']).nth(1));
-    let declared = label.and_then(|label| Encoding::for_label(label.as_bytes()));
-
-    // Count the evidence for and against UTF-8.
-    let mut valid: usize = 0;
-    let mut invalid: usize = 0;
-    for chunk in bytes.utf8_chunks() {
-        if !chunk.valid().is_ascii() {
-            valid += 1;
-        }
-        if !chunk.invalid().is_empty() {
-            invalid += 1;
-        }
-    }
-
-    match declared.map(Encoding::output_encoding) {
-        // UTF-8 with a few stray bytes stays UTF-8.
-        Some(encoding) if invalid > 0 && (encoding != UTF_8 || 2 * valid >= invalid) => {
-            encoding.decode(bytes).0.into_owned()
-        }
-        _ => jam_media::decode_text(bytes),
-    }
-}
 
 /// Gets each event, its source text, and the lower-case names of the open elements. Those include
 /// an element's own at both its ends.

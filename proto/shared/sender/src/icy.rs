@@ -8,7 +8,7 @@
 use std::io::{self, Read};
 use std::num::NonZeroUsize;
 
-use jam_media::stream::TitleDecoder;
+use jam_media::TextDecoder;
 
 const TITLE_START: &str = "StreamTitle='";
 /// The length byte counts blocks of this size.
@@ -20,14 +20,23 @@ pub struct Icy<R, F> {
     interval: NonZeroUsize,
     /// The bytes of sound before the next text.
     left: usize,
-    titles: TitleDecoder,
+    /// It has seen the titles so far.
+    decoder: TextDecoder,
+    last_text: Vec<u8>,
     on_title: F,
 }
 
 impl<R: Read, F: FnMut(&str)> Icy<R, F> {
     /// `interval` is the value of `icy-metaint`.
     pub fn new(stream: R, interval: NonZeroUsize, on_title: F) -> Self {
-        Self { stream, interval, left: interval.get(), titles: TitleDecoder::default(), on_title }
+        Self {
+            stream,
+            interval,
+            left: interval.get(),
+            decoder: TextDecoder::default(),
+            last_text: Vec::new(),
+            on_title,
+        }
     }
 
     fn read_text(&mut self) -> io::Result<()> {
@@ -37,7 +46,13 @@ impl<R: Read, F: FnMut(&str)> Icy<R, F> {
         self.stream.read_exact(&mut text)?;
 
         let unpadded = text.split(|byte| *byte == 0).next().unwrap_or_default();
-        if let Some(title) = title_in(&self.titles.decode(unpadded)) {
+        // Some servers repeat the title in every block, which is no further evidence.
+        if !unpadded.is_empty() && unpadded != self.last_text {
+            self.decoder.add(unpadded);
+            unpadded.clone_into(&mut self.last_text);
+        }
+
+        if let Some(title) = title_in(&self.decoder.decode(unpadded)) {
             (self.on_title)(title);
         }
         Ok(())

@@ -1,10 +1,9 @@
 //! The tree of folders, from the paths in the catalog. It reads no disk.
 
-use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 use jam_features::library::catalog::{SortName, sort_key};
-use jam_media::decode_text;
+use jam_media::TextDecoder;
 use jam_proto::library::{Item, ItemId, SourceId};
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::ItemDetails;
@@ -104,9 +103,9 @@ fn add_with_parents(folders: &mut Folders, source: Option<SourceId>, mut path: &
 
     let mut id = added_id.clone();
     while !path.is_empty() && folders.get(&id).is_none_or(|known| known.parent.is_empty()) {
-        let (parent_path, name) = split(path);
+        let (parent_path, _) = split(path);
         let parent_id = folder_id(source, parent_path);
-        let name = path_text(name);
+        let name = path_text(path).rsplit('/').next().unwrap_or_default().to_owned();
 
         let sorted_as = sort_key(&name, "");
         let subfolder = Subfolder { order: SortName::new(&sorted_as), sorted_as, id: id.clone() };
@@ -142,11 +141,9 @@ pub(crate) fn split(path: &[u8]) -> (&[u8], &[u8]) {
 
 /// A path as text. A component that is not UTF-8 is read in a detected code page.
 pub(crate) fn path_text(path: &[u8]) -> String {
-    let components = path.split(|byte| *byte == b'/').map(|name| match str::from_utf8(name) {
-        Ok(text) => Cow::Borrowed(text),
-        Err(_) => Cow::Owned(decode_text(name)),
-    });
-    components.collect::<Vec<_>>().join("/")
+    let components = || path.split(|byte| *byte == b'/');
+    let decoder = TextDecoder::of(components());
+    components().map(|name| decoder.decode(name)).collect::<Vec<_>>().join("/")
 }
 
 /// A song's path within its source. Apps store downloads under that path, so an upload and each

@@ -9,7 +9,7 @@ use std::ffi::OsString;
 use std::sync::Arc;
 
 use jam_files::names::natural_order;
-use jam_media::{clean, decode_text};
+use jam_media::{TextDecoder, clean};
 use jam_proto::command::Rejection;
 use jam_proto::library::{Item, ItemId, SourceId, Viewer};
 use jam_proto::shard::Shard;
@@ -96,7 +96,7 @@ impl Tree {
         let mut path = path;
         loop {
             let id = folder_id(source, path);
-            let (parent_path, name) = split(path);
+            let (parent_path, _) = split(path);
             let is_new = !self.folders.contains_key(&id);
             let folder = self.folders.entry(id.clone()).or_default();
             folder.songs.append(&mut songs);
@@ -112,7 +112,7 @@ impl Tree {
                 self.roots.extend(new_child);
                 return;
             }
-            folder.name = shown(name);
+            folder.name = shown(path);
             folder.parent = Some(folder_id(source, parent_path));
             path = parent_path;
         }
@@ -236,9 +236,11 @@ fn common_folder<'a>(mut one: &'a [u8], other: &[u8]) -> &'a [u8] {
     one
 }
 
-/// A name as text for one line. Bytes that are not UTF-8 are read in a detected code page.
-fn shown(name: &[u8]) -> String {
-    clean(&decode_text(name))
+/// The last name of a path as text for one line. If it is not UTF-8, the whole path shows its code
+/// page.
+fn shown(path: &[u8]) -> String {
+    let decoder = TextDecoder::of(path.split(|byte| *byte == b'/'));
+    clean(&decoder.decode(split(path).1))
 }
 
 /// What a file or a folder is sorted by: its name without case and accents, with numbers and discs
@@ -253,7 +255,7 @@ impl SortName {
 
     /// Leaves out the extension, which would put `Song.mp3` after `Song 2.mp3`.
     pub fn of_file(path: &[u8]) -> Self {
-        let name = shown(split(path).1);
+        let name = shown(path);
         Self::new(name.rsplit_once('.').map_or(name.as_str(), |(stem, _)| stem))
     }
 }

@@ -55,7 +55,7 @@ proptest! {
         let bytes: Vec<u8> = match encoding {
             0 => text.into(),
             1 => format!("\u{feff}{text}").into(),
-            2 => text.encode_utf16().flat_map(u16::to_le_bytes).collect(),
+            2 => format!("\u{feff}{text}").encode_utf16().flat_map(u16::to_le_bytes).collect(),
             _ => format!("\u{feff}{text}").encode_utf16().flat_map(u16::to_be_bytes).collect(),
         };
         let text = read_text(&bytes[..])?;

@@ -106,7 +106,6 @@ fn properties_are_no_part_of_a_name() {
 fn garbled_titles_are_repaired_and_correct_ones_stay() {
     for (sent, meant) in [
         ("Ada &amp; Bo - Don&amp;#8217;t Go", "Ada & Bo - Don’t Go"),
-        ("Die MÃ¶wen - Donâ€™t", "Die Möwen - Don’t"),
         ("Owls - text=\"The \"Slow\" Tide\" song_spot=\"M\" id=\"1\"", "Owls - The \"Slow\" Tide"),
         ("title=\"Tide\",artist=\"Owls\",url=\"song_spot=\"F\"\"", "Owls - Tide"),
         ("a&#10;b", "a b"),
@@ -147,12 +146,6 @@ proptest! {
             prop_assert!(!station.name.contains(char::is_control) && !station.addresses.is_empty());
             prop_assert!(station.addresses.iter().all(|it| it.starts_with("http") && !it.contains(char::is_control)));
         }
-    }
-
-    #[test]
-    fn a_title_that_was_encoded_twice_is_repaired(title in "[a-zéßЖ风]{0,20}") {
-        let garbled: String = title.bytes().map(char::from).collect();
-        prop_assert_eq!(readable(&garbled), title);
     }
 
     #[test]

@@ -2,18 +2,12 @@
 
 use html_escape::decode_html_entities;
 use jam_media::clean;
-use jam_media::stream::undo_double_encoding;
-
-/// A title passes through a studio's software and a server, and each may garble it.
-const REPAIR_ROUNDS: usize = 2;
 
 /// A station's title or name as it was meant, without control characters.
 pub fn readable(text: &str) -> String {
-    let mut text = undo_double_encoding(&without_fields(text));
-    for _ in 0..REPAIR_ROUNDS {
-        text = undo_double_encoding(&decode_html_entities(&text));
-    }
-    clean(&text)
+    let text = without_fields(text);
+    // A title passes through a studio's software and a server, and each may escape it.
+    clean(&decode_html_entities(&decode_html_entities(&text)))
 }
 
 /// Keeps only the artist and the song of iHeartRadio's two forms, which are

@@ -5,7 +5,7 @@ use std::io::{Read, Seek, SeekFrom};
 use std::ops::Range;
 
 use super::{CHAPTERS_MAX, Chapter};
-use crate::{Source, decode_text};
+use crate::{Source, TextDecoder};
 
 /// The most boxes that are examined within one parent.
 const SIBLINGS_MAX: usize = 64;
@@ -19,6 +19,12 @@ struct Mp4Box {
     kind: [u8; 4],
     /// The position of its contents in the file.
     body: Range<u64>,
+}
+
+/// A chapter whose title is not decoded yet.
+struct RawChapter {
+    start_ms: u64,
+    title: Vec<u8>,
 }
 
 /// Reads the chapters of a file of `length` bytes. Returns `None` if it is not an MP4 or has none.
@@ -48,10 +54,10 @@ fn parse_nero_list(list: &[u8]) -> Option<Vec<Chapter>> {
         let Some((entry, tail)) = rest.split_at_checked(9) else { break };
         let Some((title, tail)) = tail.split_at_checked(entry[8].into()) else { break };
         let start_ms = big_endian(&entry[..8]) / NERO_TICKS_PER_MS;
-        chapters.push(Chapter::new(start_ms, &decode_text(title)));
+        chapters.push(RawChapter { start_ms, title: title.to_vec() });
         rest = tail;
     }
-    Some(chapters)
+    Some(decoded(&chapters))
 }
 
 /// Reads a QuickTime text track. Each sample is a chapter: a 2-byte length and the title.
@@ -81,13 +87,18 @@ fn read_text_track(file: &mut Source, track: &Range<u64>) -> Option<Vec<Chapter>
     for (offset, duration) in sample_offsets(file, &tables)?.into_iter().zip(durations) {
         let sample = read(file, offset, TITLE_BYTES_MAX)?;
         let (length, text) = sample.split_at_checked(2)?;
-        let title = decode_text(text.get(..big_endian(length) as usize).unwrap_or(text));
+        let title = text.get(..big_endian(length) as usize).unwrap_or(text).to_vec();
         let start_ms = (ticks * 1000).checked_div(ticks_per_sec)?;
-        chapters.push(Chapter::new(start_ms, &title));
+        chapters.push(RawChapter { start_ms, title });
         ticks += duration;
     }
 
-    if chapters.is_empty() { None } else { Some(chapters) }
+    if chapters.is_empty() { None } else { Some(decoded(&chapters)) }
+}
+
+fn decoded(chapters: &[RawChapter]) -> Vec<Chapter> {
+    let decoder = TextDecoder::of(chapters.iter().map(|chapter| chapter.title.as_slice()));
+    chapters.iter().map(|raw| Chapter::new(raw.start_ms, &decoder.decode(&raw.title))).collect()
 }
 
 /// Computes the file offset of each sample. The samples of one chunk are stored back to back.

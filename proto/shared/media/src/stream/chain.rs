@@ -10,6 +10,7 @@ use symphonia::core::units::Duration;
 use symphonia::default::formats::OggReader;
 
 use super::{Bytes, Item, StreamError};
+use crate::fields::Fields;
 use crate::tags;
 
 /// A Vorbis decoder is costly to set up, so new links are rate-limited. Each packet earns one
@@ -84,7 +85,7 @@ impl Chain {
 
         // The reader also keeps the tags of the previous link.
         self.reader.metadata().skip_to_latest();
-        let tags = tags::read(&mut self.reader, &[]).tags;
+        let tags = tags::read(&mut self.reader, &[], Fields::default()).tags;
         let names: Vec<String> = tags.artist.into_iter().chain(tags.title).collect();
         Ok(Item::Format { params, title: Some(names.join(" - ")) })
     }

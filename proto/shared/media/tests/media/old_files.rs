@@ -53,6 +53,24 @@ fn code_pages_are_detected_and_latin_1_stays() {
 }
 
 #[test]
+fn all_tags_of_a_file_decide_its_code_page() {
+    let songs = untagged();
+    let title_with = |encoding: &'static encoding_rs::Encoding, v2_title: &str, v1_title: &str| {
+        let v2 = id3(3, &[("TIT2", &encoding.encode(v2_title).0)]);
+        let mut v1 = encoding.encode(v1_title).0.into_owned();
+        v1.truncate(30);
+        v1.resize(125, 0);
+        songs.put("song", &[&v2, &songs.bytes("a.mp3")[..], b"TAG", &v1].concat());
+        songs.info("song").tags.title.expect("a title")
+    };
+
+    assert_eq!(title_with(WINDOWS_1251, "Я", "Весна на улице"), "Я");
+    // ID3v1 ends in the middle of a character.
+    let long = "1 我们的春天来了 让一切随风而去吧";
+    assert_eq!(title_with(GBK, long, long), long);
+}
+
+#[test]
 fn short_frame_names_vinyl_sides_and_lists_of_artists_are_read() {
     let songs = untagged();
     let read = |version, frames: &[(&str, &[u8])]| {

@@ -132,7 +132,7 @@ fn the_album_artist_is_used_only_if_there_is_no_artist() {
 }
 
 #[test]
-fn id3v2_text_is_joined_repaired_and_cleaned() {
+fn id3v2_text_is_joined_and_cleaned() {
     let songs = Songs::new();
     songs.original("original.wav", 44_100);
     songs.ffmpeg("original.wav", &["-id3v2_version", "0"], "a.mp3");
@@ -147,49 +147,26 @@ fn id3v2_text_is_joined_repaired_and_cleaned() {
         tagged(4, &[("TIT2", b"\x03Song"), ("TPE1", b"\x03One\0Two"), ("TALB", b"\x03A\0B")]);
     assert_eq!(several, ("Song".to_owned(), "One, Two".to_owned(), Some("A, B".to_owned())));
 
-    // This UTF-16 text is little-endian, and has no byte order mark.
-    let utf16: Vec<u8> =
-        [1].into_iter().chain("Night".encode_utf16().flat_map(u16::to_le_bytes)).collect();
-    assert_eq!(tagged(3, &[("TIT2", &utf16)]).0, "Night");
-
     let nasty = "A\u{202e}gnp.exe\u{2028}B\u{1b}[2J\u{7}";
     let nasty = [b"\x03".to_vec(), nasty.as_bytes().to_vec()].concat();
     assert_eq!(tagged(4, &[("TIT2", &nasty)]).0, "A gnp.exe B [2J");
 }
 
 #[test]
-fn correct_text_is_not_taken_for_utf16_in_the_wrong_byte_order() {
+fn a_declared_encoding_counts() {
     let songs = Songs::new();
     songs.original("original.wav", 44_100);
     songs.ffmpeg("original.wav", &["-id3v2_version", "0"], "a.mp3");
 
-    // With their bytes swapped, most of these characters are Han or Hangul.
-    for title in ["Việt", "Vệ", "கனவு", "আকাশ", "სიმღერა", "ﾊﾞﾝﾄﾞ", "love ❤️❤️❤️", "❤️"]
+    for title in ["Việt", "கனவு", "ﾊﾞﾝﾄﾞ", "❤️", "一起", "言", "Кино", "Ã©"]
     {
-        let frame = [b"\x03", title.as_bytes()].concat();
-        songs.put("tagged.mp3", &[id3v2(4, &[("TIT2", &frame)]), songs.bytes("a.mp3")].concat());
-        assert_eq!(shown(&songs.info("tagged.mp3")).0, title);
-    }
-}
-
-#[test]
-fn a_declared_byte_order_is_doubted_only_if_the_other_gives_words() {
-    let songs = Songs::new();
-    songs.original("original.wav", 44_100);
-    songs.ffmpeg("original.wav", &["-id3v2_version", "0"], "a.mp3");
-    let read = |mark: &[u8], title: &str| {
         let units = Vec::from_iter(title.encode_utf16().flat_map(u16::to_le_bytes));
-        let frame = [b"\x01", mark, &units].concat();
-        songs.put("tagged.mp3", &[id3v2(3, &[("TIT2", &frame)]), songs.bytes("a.mp3")].concat());
-        shown(&songs.info("tagged.mp3")).0.to_owned()
-    };
-
-    // With its bytes swapped, 一 is an N, and 言 is a control character.
-    for title in ["一起", "最後", "开始", "一", "言", "一刀", "心Ⅱ"] {
-        assert_eq!(read(b"\xff\xfe", title), title);
-    }
-    for title in ["Night", "Кино"] {
-        assert_eq!(read(b"\xfe\xff", title), title, "the mark is wrong");
+        for frame in [[b"\x03", title.as_bytes()].concat(), [&b"\x01\xff\xfe"[..], &units].concat()]
+        {
+            let tag = id3v2(4, &[("TIT2", &frame)]);
+            songs.put("tagged.mp3", &[tag, songs.bytes("a.mp3")].concat());
+            assert_eq!(shown(&songs.info("tagged.mp3")).0, title);
+        }
     }
 }
 

@@ -51,15 +51,14 @@ fn atom_and_json_feeds_are_read() {
 #[test]
 fn common_mistakes_and_other_encodings_change_nothing() {
     let latin = |text: &str| encoding_rs::WINDOWS_1252.encode(text).0.into_owned();
-    let variants: [Vec<u8>; 9] = [
+    let variants: [Vec<u8>; 8] = [
         FEED.replace("&amp;", "&").into(),
         FEED.replace("é", "&eacute;").into(),
         format!("\u{feff}\n\nWarning: a plugin failed\n{FEED}<script>").into(),
         FEED.replace(" version=\"2.0\"", "").replace("dtds/podcast", "DTDs/Podcast").into(),
         FEED.replace("<guid>", "<itunes:title/><podcast:person role='?'/><guid>").into(),
-        FEED.replace("UTF-8", "ISO-8859-1").into(),
         latin(&FEED.replace("UTF-8", "ISO-8859-1")),
-        latin(FEED),
+        latin(&FEED.replace(" encoding=\"UTF-8\"", "")),
         format!("\u{feff}{FEED}").encode_utf16().flat_map(u16::to_le_bytes).collect(),
     ];
     for (index, variant) in variants.iter().enumerate() {
