@@ -13,7 +13,6 @@ use crate::error::Error;
 
 /// A bridge's settings. Every protocol is off until it is named.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Config {
     /// What devices show as the source, such as the room's name.
     pub name: String,
@@ -134,7 +133,6 @@ impl Config {
 
 /// A format of the HTTP stream. Parses from its extension.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Format {
     /// 16-bit PCM, with which players lag least.
     Wav,
@@ -181,7 +179,6 @@ impl FromStr for Format {
 
 /// What Snapcast clients receive. Parses from `flac` or `pcm`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum SnapcastCodec {
     /// Lossless, and smaller than PCM.
     Flac,
@@ -203,7 +200,6 @@ impl FromStr for SnapcastCodec {
 
 /// How an endless response states its length. Parses from `auto`, `none`, `chunked` or `large`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Length {
     /// [`Self::Large`] for a Sonos that asks for anything but MP3, and otherwise [`Self::None`].
     Auto,

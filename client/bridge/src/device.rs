@@ -8,7 +8,6 @@ pub(crate) const NAME_CHARS_MAX: usize = 64;
 
 /// What a bridge is doing.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Status {
     /// Snapcast clients and renderers that are online or have settings, sorted by name. At most
     /// 256.
@@ -21,7 +20,6 @@ pub struct Status {
 /// A speaker that can be controlled. Its texts come from the network: they have no control
 /// characters, but may hold markup.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Device {
     /// `snapcast:…`, `upnp:…` or `cast:…`, the same after a restart. At most 100 ASCII characters.
     pub id: String,
@@ -45,7 +43,6 @@ pub struct Device {
 
 /// Why a device does not play.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
 #[allow(missing_docs, reason = "each has its sentence")]
 pub enum Problem {
     #[error("it was stopped or given another source; turn it on to play here again")]
@@ -65,7 +62,6 @@ pub enum Problem {
 /// A device's protocol.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
-#[non_exhaustive]
 pub enum Kind {
     /// A Snapcast client.
     Snapcast,
@@ -103,7 +99,6 @@ impl Kind {
 
 /// What a device is doing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum State {
     /// Remembered, but not on the network.
     Offline,
@@ -129,7 +124,6 @@ impl State {
 
 /// A change to one device.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Change {
     /// Approves it and makes it play, or silences it.
     On(bool),

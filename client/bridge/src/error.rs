@@ -6,7 +6,6 @@ use std::path::PathBuf;
 
 /// Why a bridge did not start, or refused a change.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum Error {
     /// A setting or change is out of range, or does not suit the device.
     #[error("{0}")]

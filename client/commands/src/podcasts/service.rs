@@ -194,7 +194,7 @@ pub(super) fn failure(error: jam_podcasts::Error) -> Failure {
         Error::Fetch(_) => ErrorCode::FetchFailed,
         Error::Limit(_) => ErrorCode::Limit,
         Error::Io(_) => ErrorCode::Local,
-        _ => ErrorCode::Invalid,
+        Error::NotHttp | Error::Invalid(_) => ErrorCode::Invalid,
     };
     Failure::refused(code, error.to_string())
 }

@@ -1,8 +1,5 @@
 //! HTTP requests to addresses that users supply, which must not reach a private network.
 //!
-//! **This crate is internal.** It is not an interface for other programs, and any release may
-//! change it.
-//!
 //! Whatever a node fetches or posts at an account's request goes through a [`Fetcher`]. URLs can
 //! hold secrets, so no error contains more of one than its host and port.
 

@@ -2,7 +2,6 @@
 
 /// Why a playlist or cue sheet can't be used.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
 pub enum ListError {
     /// An HLS playlist.
     #[error("it lists the parts of a stream, not songs")]

@@ -53,7 +53,6 @@ pub struct Rule {
 
 /// Why a file can't be imported.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
 pub enum NspError {
     /// It is over [`BYTES_MAX`].
     #[error("it is larger than 100 KiB, the limit for a smart playlist")]

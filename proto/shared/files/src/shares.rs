@@ -43,7 +43,6 @@ pub type Shares = BTreeMap<String, Vec<Share>>;
 
 /// One holder's part of a recording.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Share {
     /// As written, with single spaces. A recording may name one holder twice.
     pub holder: String,
@@ -53,7 +52,6 @@ pub struct Share {
 
 /// Why a text is not a table of shares. Rows count from 1, without empty lines.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
 pub enum SharesError {
     /// No row has all three headings.
     #[error(

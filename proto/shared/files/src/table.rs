@@ -39,7 +39,6 @@ const COLUMNS_MAX: usize = 64;
 
 /// One row. Any field may be empty.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Song {
     /// Its name.
     pub title: String,
@@ -60,7 +59,6 @@ pub struct Song {
 
 /// Why a text is not a list of songs.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
 pub enum TableError {
     /// No row has headings that are known.
     #[error(

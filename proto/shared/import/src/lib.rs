@@ -1,9 +1,6 @@
 //! Imports and exports of playlists, likes and ratings. `jam` runs this code for the terminal, and
 //! a node runs it for the web app, so a file gives the same result in both.
 //!
-//! **This crate is internal.** It is no interface for other programs, and any release may change
-//! it.
-//!
 //! Nothing here reads a disk or opens a connection. The caller passes a file's text, looks up its
 //! songs with `Playlists.Identify`, and saves the result. An error is a sentence that follows
 //! "can't import FILE:".

@@ -45,9 +45,8 @@ pub fn read_chapters(source: Source) -> Vec<Chapter> {
         Ok(chapters)
     });
 
-    // Chapters are optional, so a file that can't be parsed is treated as having none. This
-    // released signature has no error, so the same goes for a passing I/O error, and the library
-    // then lacks the chapters until it reads the file again.
+    // Chapters are optional, so a file that can't be parsed or read is treated as having none. The
+    // library then lacks them until it reads the file again.
     let mut chapters = result.unwrap_or_default();
     chapters.sort_by_key(|chapter| chapter.start_ms);
     chapters.dedup_by_key(|chapter| chapter.start_ms);

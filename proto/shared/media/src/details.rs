@@ -62,7 +62,6 @@ pub struct Details {
 
 /// Further tags. Unlike [`Details`], this may grow.
 #[derive(Clone, Debug, Default, PartialEq)]
-#[non_exhaustive]
 pub struct MoreDetails {
     /// The composers, separated by semicolons.
     pub composer: String,

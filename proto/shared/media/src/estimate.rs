@@ -1,8 +1,7 @@
 //! Inspects a long song in a fraction of the time that decoding all of it takes.
 //!
 //! Every packet is counted, so the length is exact. Only short excerpts are decoded, which give the
-//! waveform and an estimate of the loudness. A preview reads nothing but its excerpts. This module
-//! is public only for the node's crates.
+//! waveform and an estimate of the loudness. A preview reads nothing but its excerpts.
 
 use crate::demux::Demux;
 use crate::header::guarded;
@@ -33,7 +32,6 @@ const PREROLL_PACKETS_MAX: usize = 8;
 
 /// What a few excerpts and the headers say about a song.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Preview {
     /// The length that the headers declare, to the millisecond.
     pub frames: u64,

@@ -19,7 +19,6 @@ const SHIFT_SECS_MAX: u64 = 24 * 3600;
 
 /// The episodes that a show has had.
 #[derive(Clone, Default, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct KnownEpisodes(Vec<Known>);
 
 #[derive(Clone, Default, Serialize, Deserialize)]

@@ -20,7 +20,6 @@ mod text;
 mod xml;
 
 pub use error::Error;
-pub use url::Url;
 
 /// A key for a show or an episode: 16 hex digits that do not reveal `parts`. Keys are stored, so
 /// this must not change.

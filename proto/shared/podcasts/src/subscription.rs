@@ -1,6 +1,4 @@
 //! What is remembered of a feed from one refresh to the next, by `jam` or by the cluster.
-//!
-//! This module is public only for Jam's other crates. It is not an interface for other programs.
 
 mod reading;
 

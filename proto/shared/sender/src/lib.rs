@@ -1,8 +1,5 @@
 //! The sender of live sound, for `jam live` and for the node that fetches a station.
 //!
-//! **This crate is internal.** It is not an interface for other programs, and any release may
-//! change it.
-//!
 //! ```text
 //!  pipe ─▶ Pcm ──────┐
 //!  station ─▶ Decoding ─▶ Feed ─▶ queue ─▶ Sender::poll ─▶ Encoder ─▶ chunk

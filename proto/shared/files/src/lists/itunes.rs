@@ -28,7 +28,6 @@ const RATING_PER_STAR: u32 = 20;
 
 /// The contents of an export.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Library {
     /// In the order of the file.
     pub tracks: Vec<Track>,
@@ -43,7 +42,6 @@ pub struct Library {
 
 /// A song, with its owner's ratings and plays.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Track {
     /// Its location is a URL, or empty for a song in the cloud.
     pub entry: Entry,
@@ -63,7 +61,6 @@ pub struct Track {
 
 /// How a user has rated a song or an album.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Opinion {
     /// "Loved" or "Favorited".
     pub is_loved: bool,
@@ -74,7 +71,6 @@ pub struct Opinion {
 
 /// A playlist. A smart one has the songs that it had at the export.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Playlist {
     /// Its name.
     pub name: String,
