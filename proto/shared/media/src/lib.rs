@@ -86,7 +86,7 @@ pub use details::{Artist, Details, MoreDetails};
 pub use early::inspect_early;
 pub use excerpt::{SECTORS_PER_SEC, Wav, write_excerpt};
 pub use filter::Filter;
-pub use foreign::Convertible;
+pub use foreign::{Convertible, ForeignFormat};
 pub use header::{
     Header, counted_length_ms, hash_sound, read_cover, read_header, read_header_and_more,
 };
@@ -103,7 +103,7 @@ pub use segments::{
 };
 pub use symphonia::core::io::MediaSource;
 pub use tags::{Tags, clean, title_from_file_name};
-pub use text::decode_text;
+pub use text::{TextDecoder, decode_text};
 pub use types::{HEAD_BYTES, picture_type, song_type};
 
 /// Where a song's bytes come from.
