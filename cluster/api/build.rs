@@ -130,7 +130,7 @@ impl Declaration {
         format!(
             "GrpcCall {{ method: {:?}, json_path: {json_path:?}, call: Call {{ path: {path:?}, rights: Rights::{}, \
              needs_quorum: {}, is_on_any_port: {}, cost: {}, is_refused_when_drained: {}, \
-             is_diagnostic: {} }} }}",
+             is_diagnostic: {}, is_served_below_floor: {} }} }}",
             self.method.name(),
             self.variant("rights"),
             self.flag("quorum"),
@@ -138,6 +138,7 @@ impl Declaration {
             self.value("cost").as_u32().unwrap_or_default().max(1),
             self.flag("refused_when_drained"),
             self.flag("diagnostic"),
+            self.flag("diagnostic") || self.flag("below_floor"),
         )
     }
 

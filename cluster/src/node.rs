@@ -31,6 +31,7 @@ use jam_api::services::enrollment::Setup;
 use jam_engine::disk::space;
 use jam_engine::group::formation::GroupConfig;
 use jam_engine::group::shard::Group;
+use jam_engine::group::unique::evidence::Unfit;
 use jam_engine::net::credential::Credential;
 use jam_engine::net::send_budget::Lines;
 use jam_engine::raft::addresses::Addresses;
@@ -173,7 +174,7 @@ async fn run_until(
 
     let ended = tokio::select! {
         () = &mut stop => Ok(()),
-        reason = group.failed() => Err(anyhow!(reason)),
+        reason = group.failed() => Err(why_failed(&group, reason)),
         closed = ports.closed() => Err(closed),
         Some(task) = tasks.join_next() => Err(why_ended(&group, task)),
     };
@@ -232,11 +233,19 @@ fn log_start(config: &Config) {
     );
 }
 
+/// The error for Raft's `reason` to stop. One that decides the exit code keeps its type.
+fn why_failed(group: &Group, reason: String) -> anyhow::Error {
+    match group.given_up_for::<Unfit>() {
+        Some(unfit) => unfit.clone().into(),
+        None => anyhow!(reason),
+    }
+}
+
 /// Explains the end of a task that should have run as long as the node.
 fn why_ended(group: &Group, task: Result<(), JoinError>) -> anyhow::Error {
     match (group.failure(), task) {
         // A node's tasks end with Raft.
-        (Some(reason), _) => anyhow!(reason),
+        (Some(reason), _) => why_failed(group, reason),
         (None, Ok(())) => anyhow!("a task of this node exited, which is a bug"),
         (None, Err(panic)) => anyhow!("a task of this node failed, which is a bug: {panic}"),
     }

@@ -6,7 +6,6 @@ use crate::wire::v1::{self as wire, command::Kind};
 
 /// What nodes, clients and tools need to know about a command without applying it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct CommandInfo {
     /// Its name in logs and reports.
     pub name: &'static str,
@@ -22,7 +21,6 @@ pub struct CommandInfo {
 
 /// How the work of a command grows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Cost {
     /// It counts as one command.
     Fixed,

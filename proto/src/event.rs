@@ -300,7 +300,6 @@ pub enum EventKind {
 
 /// The copy that takes the place of a provisional track.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Replacement {
     /// The track that the entries had.
     pub provisional: TrackId,

@@ -10,7 +10,6 @@ pub const SECS_MAX: u8 = 12;
 ///
 /// A fade of zero length is a gapless change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Fade {
     /// The entry that fades out.
     pub outgoing: EntryId,

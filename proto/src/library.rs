@@ -97,7 +97,6 @@ pub struct Library {
 
 /// A music folder.
 #[derive(Clone, Debug, Default, PartialEq)]
-#[non_exhaustive]
 pub struct Source {
     /// Its name, which is unique in the cluster.
     pub name: String,

@@ -35,7 +35,6 @@ impl Role {
 
 /// A station that the leader has to fetch.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Station {
     /// The room that plays it.
     pub room: RoomCode,

@@ -14,7 +14,6 @@ const DEFAULT_DELAY_MS: u32 = 2_500;
 
 /// The live sound of a room.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Live {
     /// Its id. It is taken from the room's entry ids, so that a skip or a vote can name it.
     pub stream: EntryId,
@@ -38,7 +37,6 @@ pub struct Live {
 
 /// Where live sound comes from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Kind {
     /// A pipe or a FIFO that a client reads.
     Pipe,
@@ -50,7 +48,6 @@ pub enum Kind {
 
 /// Why live sound is silent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Hold {
     /// Somebody paused it.
     Paused,
@@ -62,7 +59,6 @@ pub enum Hold {
 
 /// What happened to live sound.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Change {
     /// It began, and replaced any live sound that the room had.
     Started,

@@ -27,7 +27,6 @@ use crate::wire::log::v1::{Excerpt, Placement, RequestGroup};
 
 /// The play order of one room.
 #[derive(Clone, Debug, Default, PartialEq)]
-#[non_exhaustive]
 pub struct Order {
     /// The song that plays, or will as soon as it is copied.
     pub current: Option<Row>,

@@ -21,7 +21,6 @@ use crate::time::{Flicks, SharedTime};
 
 /// What a room is playing at one instant. The default is a paused room with an empty queue.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Playing<'a> {
     /// What displays show and controls act on.
     pub sound: Sound<'a>,

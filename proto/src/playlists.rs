@@ -92,7 +92,6 @@ pub(crate) struct Collection {
 
 /// When something was saved or followed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Marked {
     /// Orders the marks, even those that were added in the same second.
     pub revision: u64,

@@ -13,7 +13,6 @@ const KIB_PER_ROOM: usize = 5;
 
 /// A limit that operators can change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Cap {
     /// Accounts in the cluster.
     Accounts,

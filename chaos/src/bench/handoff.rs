@@ -21,7 +21,6 @@ const SETTLE_SECS: f64 = 1.5;
 
 /// One hand-off, as it was heard.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct Handoff {
     /// From the start of `jam here --on` until the new player is at half its level.
     pub took_ms: f64,

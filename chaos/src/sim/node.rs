@@ -226,11 +226,6 @@ impl SimNode {
     }
 
     /// Records a digest of the node's replicated state in the history, if the node is running.
-    pub fn tell_state(&self) {
-        self.record_digest();
-    }
-
-    /// The implementation of [`SimNode::tell_state`], which documents it.
     pub(crate) fn record_digest(&self) {
         if let Some(state) = self.lock_state().as_ref() {
             let digest = Digest::of_shard(&state.shard);

@@ -8,7 +8,6 @@ use serde::Deserialize;
 
 /// A private copy of the collection, and what a scan must find in it. No two titles are the same.
 #[derive(Debug, Deserialize)]
-#[non_exhaustive]
 pub struct Collection {
     /// The folder for `--music`.
     #[serde(skip)]
@@ -21,7 +20,6 @@ pub struct Collection {
 
 /// An album of the collection.
 #[derive(Debug, Deserialize)]
-#[non_exhaustive]
 pub struct Album {
     /// Its title.
     pub title: String,
@@ -37,7 +35,6 @@ pub struct Album {
 
 /// A song of the collection. A tag that its file lacks is empty or 0.
 #[derive(Debug, Deserialize)]
-#[non_exhaustive]
 pub struct Song {
     /// Relative to [`Collection::music`].
     pub path: PathBuf,

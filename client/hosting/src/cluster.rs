@@ -14,7 +14,7 @@ pub(crate) mod party;
 pub(crate) mod recover;
 mod settings;
 mod status;
-mod survey;
+pub(crate) mod survey;
 
 use jam_commands::common::look::explain_no_quorum;
 use jam_commands::common::run::{Context, Run};

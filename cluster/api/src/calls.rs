@@ -27,8 +27,10 @@ pub struct Call {
     /// How many requests it counts for in a connection's rate limit.
     pub cost: u32,
     pub is_refused_when_drained: bool,
-    /// Whether an outdated edge, or a node below the floor, still answers it.
+    /// Whether an outdated edge still answers it.
     pub is_diagnostic: bool,
+    /// Whether a node answers it although its feature level is too low to serve.
+    pub is_served_below_floor: bool,
 }
 
 /// Who may make a call, from the least restricted to the most.
@@ -121,6 +123,7 @@ impl Call {
             cost: 1,
             is_refused_when_drained: false,
             is_diagnostic: false,
+            is_served_below_floor: false,
         }
     }
 

@@ -259,6 +259,9 @@ pub enum ConfigError {
     /// A file that a flag names can't be used.
     #[error("{0}")]
     File(String),
+    /// A file in the data folder can't be read.
+    #[error(transparent)]
+    Data(#[from] std::io::Error),
 }
 
 impl Args {

@@ -44,7 +44,6 @@ type Discovery = Result<CoreProviderMetadata, Error>;
 
 /// Why a login failed. The texts are for the operator.
 #[derive(Clone, Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum Error {
     /// The provider is down or misconfigured.
     #[error("{0}")]
@@ -62,7 +61,6 @@ pub struct Attempt {
 
 /// The provider's claims about a person.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct Claims {
     /// The provider's id for the person.
     pub subject: String,

@@ -27,7 +27,6 @@ const FIRST_MISSING: u16 = 20;
 
 /// Which close matches a search returns.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Closeness {
     /// No close matches.
     Full,

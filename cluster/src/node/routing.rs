@@ -87,7 +87,7 @@ pub fn routes(local: &Local, served: &Served, admission: Admission) -> Handler {
         let is_client = || request.extensions().get() != Some(&Who::Node);
         let is_outdated = || main.get().is_some_and(|services| services.pages.group.is_outdated());
         let is_drained = || *intake.borrow() == Intake::Drained;
-        let needs_floor = || !call.is_diagnostic && !call.is_for_nodes() && is_client();
+        let needs_floor = || !call.is_served_below_floor && !call.is_for_nodes() && is_client();
 
         let router = match request.uri().path() {
             path if path.starts_with(RAFT_PATHS) => &raft,

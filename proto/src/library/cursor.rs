@@ -22,7 +22,6 @@ pub(crate) struct RoomLibraries(OrdMap<RoomCode, RoomLibrary>);
 
 /// A room's library settings and cursors.
 #[derive(Clone, Debug, Default, PartialEq)]
-#[non_exhaustive]
 pub struct RoomLibrary {
     /// Whether its guests can search everything that its owner sees.
     pub guests_search: bool,
@@ -36,7 +35,6 @@ pub struct RoomLibrary {
 
 /// The songs that a room still has to queue.
 #[derive(Clone, Debug, PartialEq)]
-#[non_exhaustive]
 pub struct Cursor {
     /// The id of its first entry.
     pub id: EntryId,

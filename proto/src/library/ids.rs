@@ -38,7 +38,6 @@ pub enum GroupKind {
 
 /// The songs that an id refers to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Selection {
     /// Every song.
     Library,

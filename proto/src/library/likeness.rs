@@ -29,7 +29,6 @@ const PLACEHOLDER_TITLES: [&str; 11] = [
 
 /// What a file is recognized by. Its texts are hashed.
 #[derive(Clone, Copy, Debug)]
-#[non_exhaustive]
 pub struct Likeness {
     sound: Option<u64>,
     /// The `sound` that its item had before its file was overwritten.

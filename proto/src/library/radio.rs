@@ -60,7 +60,6 @@ pub struct RoomRadio {
 
 /// A radio that somebody started.
 #[derive(Clone, Debug, PartialEq)]
-#[non_exhaustive]
 pub struct Station {
     /// The id of its first entry.
     pub id: EntryId,
@@ -76,7 +75,6 @@ pub struct Station {
 
 /// One person's skips and mixes.
 #[derive(Clone, Debug, Default, PartialEq)]
-#[non_exhaustive]
 pub struct Profile {
     /// The songs that they skipped recently, oldest first.
     pub skipped: Vec<ItemId>,

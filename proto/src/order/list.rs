@@ -29,7 +29,6 @@ const GONE: ItemId = ItemId(0);
 
 /// A song of a list.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Slot {
     /// Unique and stable within the list, and never 0. A playlist may have one item twice.
     pub key: u32,
@@ -39,7 +38,6 @@ pub struct Slot {
 
 /// A list that is being played. One way through it is a *pass*.
 #[derive(Clone, Debug, Default, PartialEq)]
-#[non_exhaustive]
 pub struct List {
     /// Its number as a cursor of the room.
     pub id: u64,

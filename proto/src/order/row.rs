@@ -12,7 +12,6 @@ use crate::wire::log::v1::Placement;
 
 /// Names a row within its room.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
 pub enum RowId {
     /// A request or an automatic pick.
     Request(u64),
@@ -22,7 +21,6 @@ pub enum RowId {
 
 /// A song that a room will play. It has an item, a track or both.
 #[derive(Clone, Debug, PartialEq)]
-#[non_exhaustive]
 pub struct Row {
     /// Its id, which stays the same while it waits.
     pub id: RowId,

@@ -18,7 +18,6 @@ const APP_PASSWORDS_MAX: usize = 20;
 
 /// The stored data of an app password.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct AppPassword {
     /// A hash of the password.
     pub id: DeviceId,

@@ -15,7 +15,6 @@ use crate::wire::log::v1 as log;
 /// A person's identity at a provider. Only the pair of issuer and subject is stable and unique
 /// (OpenID Connect Core 1.0, section 5.7).
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
 pub struct Identity {
     /// The provider's URL.
     pub issuer: String,

@@ -7,7 +7,6 @@ use crate::library::{Group, GroupKind, PlaylistId, Selection};
 
 /// What can be saved or followed.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
 pub enum Mark {
     /// A playlist. These sort first, so they can be found without visiting the other marks.
     Playlist(PlaylistId),

@@ -25,7 +25,6 @@ pub const ORIGINS_MAX: usize = 8;
 
 /// What can be rated.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
 pub enum Subject {
     /// A song. These sort first, so the groups can be found without visiting them.
     Song(ItemId),

@@ -13,7 +13,6 @@ const COVERED_MAX: usize = 64;
 
 /// One queue entry as it was heard, or one song's count for a month. It takes 40 bytes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Play {
     /// The queue entry, or 0 for a monthly count.
     pub entry: u64,

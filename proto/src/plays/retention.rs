@@ -20,7 +20,6 @@ const TRIMMED_PART: usize = 10;
 
 /// Limits on the plays that a cluster keeps.
 #[derive(Clone, Copy, Debug)]
-#[non_exhaustive]
 pub struct Caps {
     /// Single plays, including those that do not count.
     pub plays: usize,

@@ -57,7 +57,6 @@ pub struct Scrobbling {
 
 /// An account's connection to one service.
 #[derive(Clone, Debug, Default, PartialEq)]
-#[non_exhaustive]
 pub struct Scrobbler {
     /// The connection's stored record, without its listens.
     pub stored: StoredScrobbler,

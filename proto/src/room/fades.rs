@@ -18,7 +18,6 @@ use crate::time::{Flicks, SharedTime};
 
 /// The end of a song that sounds under the start of the next one.
 #[derive(Clone, Debug, PartialEq)]
-#[non_exhaustive]
 pub struct Tail {
     /// The song that fades out. It is no longer current.
     pub entry: Entry,
@@ -36,7 +35,6 @@ pub struct Tail {
 
 /// The factors for the two songs of a fade, in addition to their own gains.
 #[derive(Clone, Copy, Debug, PartialEq)]
-#[non_exhaustive]
 pub struct FadeGains {
     /// For the song of the tail.
     pub outgoing: f64,

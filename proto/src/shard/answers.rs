@@ -31,7 +31,6 @@ pub struct Answer {
 
 /// What a change of a playlist or of the likes did.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Edited {
     /// The entries or marks that it added, removed or moved.
     pub count: u32,

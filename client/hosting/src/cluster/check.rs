@@ -37,6 +37,7 @@ enum Kind {
     DiskStalled,
     NoQuorum,
     NoLeader,
+    NotServing,
     NodeRefuses,
     NodeDown,
     NodeSuperseded,
@@ -103,7 +104,7 @@ impl Findings {
 /// than a warning.
 pub(super) async fn check(cluster: &mut ClusterConnection, output: Output) -> Result<(), Failure> {
     let mut survey = Survey::take(cluster).await?;
-    if survey.has_leader() {
+    if survey.has_leader() && survey.why_not_serving().is_none() {
         survey.sources = sources(cluster).await;
     }
     let findings = diagnose(&survey);
@@ -227,6 +228,11 @@ fn check_quorum(survey: &Survey, found: &mut Findings) {
 
 /// Reports a split, lost songs, differing builds and a held feature level.
 fn check_cluster(survey: &Survey, found: &mut Findings) {
+    if let Some(why) = survey.why_not_serving().filter(|_| survey.has_leader()) {
+        let what = "The feature level has to rise before the cluster serves.";
+        found.add(Kind::NotServing, what, format!("The node says: {why}."));
+    }
+
     if !survey.status.split_warning.is_empty() {
         let advice = text::clean(&survey.status.split_warning);
         found.add(Kind::Split, "Two clusters seem to run this party.", advice);

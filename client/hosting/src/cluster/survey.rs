@@ -16,7 +16,7 @@ pub(super) const FOUNDER: u64 = 1;
 
 /// The data that `jam cluster status` shows and `jam cluster check` examines.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Survey {
+pub(crate) struct Survey {
     pub status: ClusterStatusReply,
     pub reports: Vec<NodeReport>,
     /// The ids of members that run, and refuse the calls of the node that was asked.
@@ -25,7 +25,7 @@ pub(super) struct Survey {
     pub waiting: Vec<u64>,
     /// The ids of members that were set up by `--found` or `--join`.
     pub managed: Vec<u64>,
-    /// `None` if the user may not see it, or the feature level is too low for the node to serve.
+    /// `None` if the user may not see it.
     pub failover: Option<ShowFailoverReply>,
     /// The library's sources, which only `jam cluster check` asks for.
     pub sources: Vec<SourceStatus>,
@@ -33,7 +33,7 @@ pub(super) struct Survey {
 
 /// One member.
 #[derive(Clone, Copy)]
-pub(super) struct Member<'a> {
+pub(crate) struct Member<'a> {
     pub node: &'a NodeStatus,
     pub machine: Option<&'a MachineStatus>,
     /// `None` for a node that is down or has not answered.
@@ -47,14 +47,14 @@ pub(super) struct Member<'a> {
 }
 
 /// A deliberate hold on the feature level.
-pub(super) struct LevelHold {
+pub(crate) struct LevelHold {
     /// A sentence that names the cause.
     pub what: String,
     /// A sentence that says how to release the hold.
     pub advice: &'static str,
 }
 
-pub(super) struct VoterCount {
+pub(crate) struct VoterCount {
     /// How many of the voters answer.
     pub answering: usize,
     pub voters: usize,
@@ -114,7 +114,7 @@ impl Survey {
     /// Whether [`Self::take`] failed only because the details are withheld, so that
     /// [`Self::of_status`] is still valid.
     pub fn is_withheld(failure: &Failure) -> bool {
-        matches!(failure.code(), ErrorCode::Forbidden | ErrorCode::LevelNeeded)
+        failure.code() == ErrorCode::Forbidden
     }
 
     /// All members, sorted by their `--id`.
@@ -178,6 +178,12 @@ impl Survey {
             sentences.push(format!("No report came from {nodes}, which may mean an older Jam."));
         }
         (!sentences.is_empty()).then(|| sentences.join(" "))
+    }
+
+    /// Why the node that was asked does not serve, if its feature level is too low for that.
+    pub fn why_not_serving(&self) -> Option<String> {
+        let report = self.report_of(self.status.answered_by)?;
+        report.why_not_serving.as_deref().map(text::clean)
     }
 
     /// The deliberate hold on the feature level, if there is one.
@@ -258,6 +264,7 @@ impl Member<'_> {
             Some(report) if report.stall.is_some() => Some("can't write its log"),
             Some(report) if !report.hears_leader => Some("hears no leader"),
             Some(report) if !report.has_caught_up => Some("catching up"),
+            Some(report) if report.why_not_serving.is_some() => Some("not serving"),
             Some(report) => report.clock_error_ns.is_none().then_some("no shared time"),
         }
     }

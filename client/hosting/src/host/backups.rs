@@ -31,7 +31,7 @@ use super::feed_keys;
 use super::folder::{BACKUPS, BACKUPS_KEPT, NODE, unusable};
 use super::second_folder::{self, Copier};
 use super::{banner, overdue_backups, quorum, swap};
-use crate::cluster::backup::attachments::{irreplaceable, songs_of, subscriptions_of};
+use crate::cluster::backup::attachments::{songs_of, subscriptions_of};
 use crate::cluster::download;
 
 /// The music starts first.
@@ -300,7 +300,7 @@ fn store(
     file: &Path,
 ) -> Result<(), Failure> {
     system::create_private_folder(&data.join(BACKUPS)).map_err(|error| unusable(data, error))?;
-    let kept = irreplaceable(&state);
+    let kept = jam_backup::irreplaceable(&state);
     let writer = Writer::open(file)?;
     let songs = songs_of(file);
     jam_backup::link_songs(&data.join(NODE), &songs, kept.iter().copied())?;

@@ -238,7 +238,7 @@ fn command(jamd: &Path, folder: &Folder, args: &HostArgs, listen: SocketAddr) ->
     if args.local_ipv6() {
         command.arg("--local-ipv6");
     }
-    command.args(["--exit-with-stdin", "--personal"]);
+    command.args(["--exit-with-stdin", "--detailed-exit-codes", "--personal"]);
     // Other users of this machine can read arguments, but not the environment.
     if let Some(token) = &args.join {
         command.env("JAM_JOIN", token);

@@ -21,6 +21,7 @@ use self::split::SplitReporter;
 use super::args::HostArgs;
 use super::folder::Folder;
 use super::{banner, defaults, node, rejoin};
+use crate::cluster::survey::Survey;
 
 const FAST_POLL: Duration = Duration::from_millis(25);
 const SLOW_POLL: Duration = Duration::from_secs(1);
@@ -65,7 +66,7 @@ pub(super) async fn ready(admin: &Options) -> ClusterStatusReply {
     loop {
         if let Ok(status) = admin.find_for_operator().await.map(|cluster| cluster.status().clone())
             && status.leader != 0
-            && status.level >= FeatureLevel::LIBRARY.0
+            && status.level >= FeatureLevel::FLOOR.0
             && invites::list_open(admin).await.is_ok()
         {
             return status;
@@ -75,15 +76,38 @@ pub(super) async fn ready(admin: &Options) -> ClusterStatusReply {
     }
 }
 
-/// Explains a slow start that is not for lack of a quorum.
+/// Explains a slow start that is not for lack of a quorum, and again whenever its cause changes.
 pub(super) async fn explain_delay(admin: &Options, data: &Path) -> Infallible {
     sleep(SLOW_START).await;
-    if !show(admin).await.is_ok_and(|reply| missing(&reply).is_some()) {
-        let log = text::path(&data.join(node::LOG));
-        let text = format!("Waiting for the node to catch up with the party. Its log is {log}.");
-        banner::notice(admin, "waiting", &text).await;
+    let mut explained = None;
+    loop {
+        if let Some(text) = cause_of_delay(admin, data).await
+            && explained.as_ref() != Some(&text)
+        {
+            banner::notice(admin, "waiting", &text).await;
+            explained = Some(text);
+        }
+        sleep(SLOW_POLL).await;
     }
-    std::future::pending().await
+}
+
+/// Returns `None` if the quorum is missing, which [`watch`] reports.
+async fn cause_of_delay(admin: &Options, data: &Path) -> Option<String> {
+    if show(admin).await.is_ok_and(|reply| missing(&reply).is_some()) {
+        return None;
+    }
+
+    let log = text::path(&data.join(node::LOG));
+    Some(match why_not_serving(admin).await {
+        Some(why) => format!("The party can't begin yet: {why}. The node's log is {log}."),
+        None => format!("Waiting for the node to catch up with the party. Its log is {log}."),
+    })
+}
+
+/// Returns `None` also if the node does not answer. The caller asks again.
+async fn why_not_serving(admin: &Options) -> Option<String> {
+    let mut cluster = admin.find_for_operator().await.ok()?;
+    Survey::take(&mut cluster).await.ok()?.why_not_serving()
 }
 
 pub(super) async fn show(admin: &Options) -> Result<ShowFailoverReply, Failure> {

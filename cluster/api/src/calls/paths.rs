@@ -146,7 +146,7 @@ impl Route {
     }
 
     const fn diagnostic(self) -> Self {
-        Self(Call { is_diagnostic: true, ..self.0 })
+        Self(Call { is_diagnostic: true, is_served_below_floor: true, ..self.0 })
     }
 
     const fn refused_when_drained(self) -> Self {

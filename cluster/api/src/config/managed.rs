@@ -194,8 +194,7 @@ impl ManagedFlags {
 
         let token = self.join.as_deref().map(str::parse::<JoinToken>).transpose();
         let token = token.map_err(|why| ConfigError::Usage(format!("--join: {why}")))?;
-        let saved: Option<NodeFile> = node_file::load_essential(disk, &path)
-            .map_err(|error| ConfigError::File(error.to_string()))?;
+        let saved: Option<NodeFile> = node_file::load_essential(disk, &path)?;
         if let Some(why) = self.conflict(token.as_ref(), saved.as_ref(), disk, &args.data) {
             return Err(ConfigError::File(format!(
                 "the data folder {} {why}",

@@ -43,12 +43,12 @@ pub struct NodeFile {
     pub peers: BTreeMap<u64, String>,
 }
 
-/// Adds the steps to take to the error about a file that the node can't start without.
-pub(crate) fn with_repair_steps(error: impl std::fmt::Display) -> String {
-    format!(
-        "{error}: the disk has lost data. Move the data folder away, and then join with a new token, or restore a backup"
-    )
-}
+/// A file that the node can't start without is damaged. It holds the cause.
+#[derive(Debug, thiserror::Error)]
+#[error(
+    "{0}: the disk has lost data. Move the data folder away, and then join with a new token, or restore a backup"
+)]
+pub struct LostFile(pub String);
 
 /// Reads a JSON file, if it exists. Blocks.
 pub fn load<T: DeserializeOwned>(disk: &dyn Disk, path: &Path) -> io::Result<Option<T>> {
@@ -68,7 +68,7 @@ pub(crate) fn load_essential<T: DeserializeOwned>(
 ) -> io::Result<Option<T>> {
     load(disk, path).map_err(|error| match error.kind() {
         io::ErrorKind::InvalidData | io::ErrorKind::UnexpectedEof => {
-            io::Error::new(error.kind(), with_repair_steps(error))
+            io::Error::new(error.kind(), LostFile(error.to_string()))
         }
         _ => error,
     })

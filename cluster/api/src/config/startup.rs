@@ -65,6 +65,9 @@ pub struct CommandLine {
     /// Stop when standard input closes, so that the node ends with the program that started it
     #[arg(long, help_heading = "Resource options")]
     pub exit_with_stdin: bool,
+    /// Say by the exit code whether the node was removed or has lost data, for `jam host`
+    #[arg(long, hide = true)]
+    pub detailed_exit_codes: bool,
     #[command(flatten)]
     music: MusicFlags,
     #[command(flatten)]
@@ -175,6 +178,7 @@ impl CommandLine {
             eager_renditions,
             backup_encrypt_to,
             exit_with_stdin: _,
+            detailed_exit_codes: _,
             open_access,
             allow_fetch,
             music,

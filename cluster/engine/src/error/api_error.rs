@@ -103,14 +103,12 @@ pub enum ApiError {
     /// The feature level can't rise. The message says what holds it back.
     #[error("{0}")]
     LevelHeld(String),
-    /// The cluster does not know a command yet.
+    /// The cluster's feature level is too low for an operation.
     #[error(
-        "the cluster does not know `{command}` yet: that needs feature level {needed}, and level {in_force} is in force; upgrade all nodes and, if the level is held, run `jam cluster feature-level raise`"
+        "this needs feature level {needed}, and level {in_force} is in force; upgrade all nodes and, if the level is held, run `jam cluster feature-level raise`"
     )]
     LevelNeeded {
-        /// The command's name.
-        command: &'static str,
-        /// The level that the command needs.
+        /// The level that the operation needs.
         needed: FeatureLevel,
         /// The level that the cluster has.
         in_force: FeatureLevel,
@@ -159,18 +157,6 @@ impl ApiError {
         Self::Internal(format!("the log answered with {outcome:?}, which is a bug"))
     }
 
-    /// Refuses a command that needs a higher feature level than the one in force.
-    pub fn expect_level(
-        in_force: FeatureLevel,
-        needed: FeatureLevel,
-        command: &'static str,
-    ) -> Result<(), Self> {
-        if in_force < needed {
-            return Err(Self::LevelNeeded { command, needed, in_force });
-        }
-        Ok(())
-    }
-
     /// An error that the web app words itself.
     pub fn phrased(code: ErrorCode, message: Phrased) -> Self {
         Rejection::phrased(code, message).into()
@@ -198,9 +184,6 @@ impl ApiError {
             Self::Denied(denial) => denial.phrase(),
             Self::Relayed { code, .. } => code.phrase(),
             Self::SessionsFull(_) => Some(Phrase::new("server_limit")),
-            Self::LevelNeeded { command, .. } => {
-                Some(Phrase::new(&format!("{command}_needs_level")))
-            }
             _ => None,
         })
     }

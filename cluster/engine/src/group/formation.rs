@@ -232,7 +232,7 @@ impl Local {
             tokio::spawn(async move {
                 if let Some(reason) = joining.await {
                     tracing::error!(reason, "this node is stopping");
-                    handle.give_up(reason).await;
+                    handle.give_up(reason.into()).await;
                 }
             });
         }

@@ -17,6 +17,7 @@ mod transfer;
 mod voters;
 mod whole_log;
 
+use std::error::Error;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -153,7 +154,7 @@ impl From<ProposeError> for ApiError {
                 Self::Unavailable(error.to_string())
             }
             ProposeError::LevelNeeded { needed, in_force } => {
-                Self::LevelNeeded { command: "this", needed, in_force }
+                Self::LevelNeeded { needed, in_force }
             }
             ProposeError::Unknown => Self::Unknown,
             ProposeError::TooLarge { .. } => Self::Limit(error.to_string()),
@@ -398,7 +399,10 @@ impl Group {
     /// Returns the reason as a sentence if Raft has stopped by itself.
     pub fn failure(&self) -> Option<String> {
         let handle = &self.inner.handle;
-        if let Some(reason) = handle.given_up.get().map(String::as_str).or(handle.state.newer()) {
+        if let Some(reason) = handle.given_up.get() {
+            return Some(reason.to_string());
+        }
+        if let Some(reason) = handle.state.newer() {
             return Some(reason.to_owned());
         }
         let untrusted = |reason| format!("this node can't be trusted any more: {reason}");
@@ -411,6 +415,11 @@ impl Group {
             return None;
         }
         Some(untrusted(format!("Raft has stopped: {fatal}")))
+    }
+
+    /// The error for which this node has given up, if it is of the type `E`.
+    pub fn given_up_for<E: Error + 'static>(&self) -> Option<&E> {
+        self.inner.handle.given_up.get()?.downcast_ref()
     }
 
     /// Whether `shutdown` was called.

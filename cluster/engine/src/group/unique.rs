@@ -208,7 +208,7 @@ impl Asker {
             }
             if let Some(unfit) = concluded {
                 tracing::error!(reason = %unfit, "this node is stopping");
-                return handle.give_up(unfit.to_string()).await;
+                return handle.give_up(unfit.into()).await;
             }
             let unsettled = self.unique.lock().unsettled;
             let early = self.unique.began.elapsed() < UNSETTLED_FOR;

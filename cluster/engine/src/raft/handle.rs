@@ -1,6 +1,7 @@
 //! A running Raft instance, started from a store. Requests from other nodes are handled in
 //! [`super::incoming`].
 
+use std::error::Error;
 use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -139,7 +140,7 @@ pub struct Handle {
     /// Which members were heard recently.
     pub reach: Arc<Reach>,
     /// Why this node must stop, once that is known.
-    pub given_up: OnceLock<String>,
+    pub given_up: OnceLock<Box<dyn Error + Send + Sync>>,
     /// What new nodes must prove before they vote, while this node leads.
     pub admissions: Admissions,
     /// The receiver of snapshots that leaders send.

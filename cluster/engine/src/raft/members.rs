@@ -1,6 +1,7 @@
 //! The status of the group's members, and the admission of nodes that join or replace another.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::error::Error;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -152,7 +153,7 @@ fn is_same_except_progress(one: &GroupStatus, other: &GroupStatus) -> bool {
 impl Handle {
     /// Stops Raft permanently and records the reason. The node no longer votes or acknowledges
     /// anything.
-    pub async fn give_up(&self, reason: String) {
+    pub async fn give_up(&self, reason: Box<dyn Error + Send + Sync>) {
         // The first reason is kept.
         let _ = self.given_up.set(reason);
         self.store.stop_waiting();

@@ -63,3 +63,10 @@ pub enum StoreError {
         source: io::Error,
     },
 }
+
+impl StoreError {
+    /// Whether the data folder can never be used again.
+    pub fn is_data_lost(&self) -> bool {
+        matches!(self, Self::Behind { .. } | Self::Untrusted { .. } | Self::TermTooHigh { .. })
+    }
+}

@@ -12,7 +12,6 @@ use crate::slots::{Numbered, Slots};
 
 /// How a search treats one class of documents.
 #[derive(Clone, Copy, Debug, Default)]
-#[non_exhaustive]
 pub struct Rule {
     /// Added to the cost of a full match; a typo costs 100.
     pub bias: u8,
@@ -25,7 +24,6 @@ pub struct Rule {
 
 /// What one caller may find, and what they prefer.
 #[derive(Clone, Copy)]
-#[non_exhaustive]
 pub struct Options<'a> {
     /// By class. Documents of a class without a rule are neither returned nor counted.
     pub rules: &'a [Option<Rule>],

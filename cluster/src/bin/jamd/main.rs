@@ -1,6 +1,7 @@
 //! `jamd`: reads its settings and runs one node. A failure is reported in one sentence.
 
 mod allocator;
+mod exit_code;
 mod hosted;
 mod network_folder;
 mod settings;
@@ -57,7 +58,8 @@ impl Failure {
 
 impl From<anyhow::Error> for Failure {
     fn from(error: anyhow::Error) -> Self {
-        Self::local(format!("{error:#}"))
+        let exit_code = exit_code::detailed(&error).unwrap_or(FAILURE);
+        Self { exit_code, message: format!("{error:#}") }
     }
 }
 
@@ -85,10 +87,13 @@ fn start() -> ExitCode {
 
     let log = LogLines::to_stderr("jamd");
     let format = command_line.args.log_format;
-    match run(command_line, &log) {
-        Ok(()) => ExitCode::SUCCESS,
-        Err(failure) => fail(&log, format, failure),
+    let has_detailed_codes = command_line.detailed_exit_codes;
+    let Err(mut failure) = run(command_line, &log) else { return ExitCode::SUCCESS };
+
+    if !has_detailed_codes && failure.exit_code != WRONG_USAGE {
+        failure.exit_code = FAILURE;
     }
+    fail(&log, format, failure)
 }
 
 /// Runs the node, or only checks its settings.
@@ -109,6 +114,7 @@ fn run(command_line: CommandLine, log: &LogLines) -> Result<(), Failure> {
     let startup = command_line.check(world.disk.as_ref()).map_err(|error| match error {
         ConfigError::Usage(message) => Failure::usage(message),
         ConfigError::File(message) => Failure::local(message),
+        ConfigError::Data(error) => anyhow::Error::from(error).into(),
     })?;
     let config = &startup.config;
     network_folder::refuse(&config.data).map_err(Failure::local)?;

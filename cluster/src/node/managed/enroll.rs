@@ -8,6 +8,7 @@ use jam_api::config::managed::Managed;
 use jam_api::config::node_file::{FOUNDER, NodeFile};
 use jam_api::services::enrollment::issuer::PROTOCOL;
 use jam_certs::Fingerprint;
+use jam_engine::group::unique::evidence::Unfit;
 use jam_link::tls::Connector;
 use jam_link::{Address, Options, connect};
 use jam_proto::error_code::ErrorCode;
@@ -59,6 +60,7 @@ impl Inviter {
         })?;
 
         let mut inviter = EnrollmentClient::new(channel);
+        let is_member = request.node != 0;
         let deadline = Instant::now() + ANSWER_TIMEOUT;
         loop {
             let answer = timeout(ANSWER_TIMEOUT, inviter.enroll(request.clone())).await;
@@ -68,8 +70,13 @@ impl Inviter {
                     Err(status) => status,
                 };
 
-            let is_final =
-                matches!(ErrorCode::of(&status), Some(ErrorCode::Forbidden | ErrorCode::Invalid));
+            // A node that has an id is forbidden for only one reason.
+            let code = ErrorCode::of(&status);
+            if code == Some(ErrorCode::Forbidden) && is_member {
+                return Err(Unfit::RemovedMachine { place: request.node }.into());
+            }
+
+            let is_final = matches!(code, Some(ErrorCode::Forbidden | ErrorCode::Invalid));
             if is_final || Instant::now() >= deadline {
                 bail!("{}", status.message());
             }

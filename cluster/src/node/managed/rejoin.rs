@@ -8,6 +8,7 @@ use jam_api::config::JoinToken;
 use jam_api::config::managed::Managed;
 use jam_api::config::node_file::NodeFile;
 use jam_engine::disk::identity::{FILE, RAFT};
+use jam_engine::group::unique::evidence::Unfit;
 use jam_songs::blobs::SONGS;
 use jam_world::{Disk, World, exists, make_lasting_folder};
 
@@ -36,10 +37,9 @@ pub(super) async fn unless_removed(
         return Ok(saved);
     }
 
-    // All releases use these words.
-    let refusal = format!("node {id} was removed");
     let enrolled = Inviter::of(token).ask(world, request(&file, settings)).await;
-    let is_removed = enrolled.is_err_and(|error| error.to_string().contains(&refusal));
+    let is_removed = enrolled
+        .is_err_and(|error| matches!(error.downcast_ref(), Some(Unfit::RemovedMachine { .. })));
     if !is_removed {
         return Ok(saved);
     }
@@ -47,11 +47,11 @@ pub(super) async fn unless_removed(
     let aside = data.join(format!("removed-{id}"));
     move_aside(world.disk.as_ref(), data, &aside).with_context(|| {
         format!(
-            "{refusal}, and its data can't be moved to {}; use an empty --data",
+            "node {id} was removed, and its data can't be moved to {}; use an empty --data",
             aside.display()
         )
     })?;
-    tracing::warn!(kept = %aside.display(), "{refusal}, so this machine joins as a new node");
+    tracing::warn!(kept = %aside.display(), "node {id} was removed, so this machine joins as a new node");
     Ok(None)
 }
 

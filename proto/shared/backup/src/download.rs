@@ -23,7 +23,6 @@ type Chunks = BoxStream<'static, io::Result<Bytes>>;
 /// A backup file that is encoded while it is read. It holds the encoded state and one piece of a
 /// song.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct Download {
     /// The exact length of the file.
     pub bytes: u64,

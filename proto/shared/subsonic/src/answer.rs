@@ -14,7 +14,6 @@ const UNIX_MAX: i64 = 253_402_300_799;
 
 /// How an answer is written.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Format {
     /// The protocol's default.
     #[default]

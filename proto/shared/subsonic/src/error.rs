@@ -3,7 +3,6 @@
 /// Why a request failed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{message}")]
-#[non_exhaustive]
 pub struct Error {
     /// The code that apps act on.
     pub code: Code,
@@ -13,7 +12,6 @@ pub struct Error {
 
 /// The error codes that Jam sends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Code {
     /// Anything that has no code of its own.
     Generic = 0,

@@ -4,10 +4,11 @@ use std::fmt::Debug;
 use std::io;
 use std::net::SocketAddr;
 
+use dns_lookup::{AddrInfoHints, LookupError, LookupErrorKind, SockType, getaddrinfo};
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, ready};
 use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::net::{TcpListener, TcpStream, lookup_host};
+use tokio::net::{TcpListener, TcpStream};
 
 /// A bidirectional byte stream.
 pub trait Duplex: AsyncRead + AsyncWrite + Send + Unpin {}
@@ -56,8 +57,10 @@ pub(crate) struct Tcp;
 impl Net for Tcp {
     fn lookup(&self, address: String) -> BoxFuture<'static, io::Result<Vec<String>>> {
         async move {
-            let found = lookup_host(address).await.map_err(|error| does_not_resolve(&error))?;
-            Ok(found.map(|address| address.to_string()).collect())
+            if address.parse::<SocketAddr>().is_ok() {
+                return Ok(vec![address]);
+            }
+            tokio::task::spawn_blocking(move || resolve(&address)).await?
         }
         .boxed()
     }
@@ -85,17 +88,26 @@ impl Listener for TcpListener {
     }
 }
 
+/// Resolves `HOST:PORT`. Blocks.
+fn resolve(address: &str) -> io::Result<Vec<String>> {
+    let (host, port) = address.rsplit_once(':').ok_or(io::ErrorKind::InvalidInput)?;
+    let hints = AddrInfoHints { socktype: SockType::Stream.into(), ..AddrInfoHints::default() };
+    let found = getaddrinfo(Some(host), Some(port), Some(hints)).map_err(does_not_resolve)?;
+    found.map(|info| Ok(info?.sockaddr.to_string())).collect()
+}
+
 /// Converts a lookup error. The kind is [`io::ErrorKind::NotFound`] if there is no such name, which
 /// distinguishes it from a host that does not answer. Any other kind means a temporary failure.
-fn does_not_resolve(error: &io::Error) -> io::Error {
-    let why = error.to_string();
-    let why = why.trim_start_matches("failed to lookup address information: ");
+fn does_not_resolve(error: LookupError) -> io::Error {
+    let kind = match error.kind() {
+        LookupErrorKind::Again | LookupErrorKind::Memory | LookupErrorKind::System => {
+            io::ErrorKind::Other
+        }
+        _ => io::ErrorKind::NotFound,
+    };
 
-    // EAI_SYSTEM has the system's own error. EAI_AGAIN can be recognized only by its text, in glibc
-    // and in musl.
-    let is_temporary = error.raw_os_error().is_some()
-        || ["Temporary failure", "Try again"].iter().any(|text| why.starts_with(text));
-    let kind = if is_temporary { io::ErrorKind::Other } else { io::ErrorKind::NotFound };
+    let why = io::Error::from(error).to_string();
+    let why = why.trim_start_matches("failed to lookup address information: ");
     io::Error::new(kind, format!("the name does not resolve: {why}"))
 }
 
@@ -109,20 +121,25 @@ fn without_delay(stream: TcpStream) -> Stream {
 mod tests {
     use super::*;
 
+    #[cfg(target_os = "linux")]
     #[test]
     fn an_unknown_name_is_distinguished_from_a_temporary_lookup_failure() {
-        let failed = |why: &str| {
-            does_not_resolve(&io::Error::other(format!(
-                "failed to lookup address information: {why}"
-            )))
-        };
-        let none = failed("Name or service not known");
-        assert_eq!(none.kind(), io::ErrorKind::NotFound);
-        assert_eq!(none.to_string(), "the name does not resolve: Name or service not known");
-        for why in ["Temporary failure in name resolution", "Try again"] {
-            assert_ne!(failed(why).kind(), io::ErrorKind::NotFound, "{why}");
+        // The values of netdb.h on Linux.
+        const EAI_NONAME: i32 = -2;
+        const EAI_AGAIN: i32 = -3;
+        const EAI_SYSTEM: i32 = -11;
+
+        let unknown = does_not_resolve(LookupError::new(EAI_NONAME));
+        assert_eq!(unknown.kind(), io::ErrorKind::NotFound);
+        assert_eq!(unknown.to_string(), "the name does not resolve: Name or service not known");
+        for code in [EAI_AGAIN, EAI_SYSTEM] {
+            assert_ne!(does_not_resolve(LookupError::new(code)).kind(), io::ErrorKind::NotFound);
         }
-        let no_files = io::Error::from_raw_os_error(24);
-        assert_ne!(does_not_resolve(&no_files).kind(), io::ErrorKind::NotFound);
+    }
+
+    #[test]
+    fn a_name_resolves_with_its_port() {
+        let found = resolve("localhost:7701").expect("every machine knows this name");
+        assert!(!found.is_empty() && found.iter().all(|it| it.ends_with(":7701")), "{found:?}");
     }
 }

@@ -14,12 +14,9 @@ use std::fs::{self, File};
 use std::io::{self, ErrorKind, Read};
 use std::path::{Path, PathBuf};
 
-use jam_backup::{Contents, State};
-use jam_files::own;
+use jam_backup::{Contents, State, files_of, irreplaceable, irreplaceable_tracks};
 use jam_listener::error::Failure;
-use jam_proto::ids::{ContentHash, TrackId};
-use jam_proto::library::{Item, Source};
-use jam_proto::wire::v1::Track;
+use jam_proto::ids::ContentHash;
 use jam_world::system;
 
 use super::encryption::{SecretKeys, encrypted_name, file_error};
@@ -53,23 +50,6 @@ pub(crate) fn read(file: &Path, keys: &SecretKeys) -> io::Result<Vec<u8>> {
     Ok(bytes)
 }
 
-/// The songs that the backup's node cannot copy again, with their covers and lyrics, which may have
-/// come from other files.
-pub(crate) fn irreplaceable(state: &State) -> Vec<ContentHash> {
-    irreplaceable_tracks(state).flat_map(|(id, track)| files_of(*id, track)).collect()
-}
-
-/// Clips and episodes count even if a music folder has the same file, because they are meant to
-/// outlast that.
-fn irreplaceable_tracks(state: &State) -> impl Iterator<Item = (&TrackId, &Track)> {
-    let clips = state.shard.schedules().iter().flat_map(|(_, schedule)| &schedule.clips);
-    let clips = clips.filter_map(|clip| TrackId::from_wire(&clip.track).ok());
-    let episodes = state.shard.library().spoken().filter(|item| item.source.is_none());
-    let kept: BTreeSet<TrackId> = clips.chain(episodes.filter_map(|item| item.track)).collect();
-
-    state.shard.tracks().filter(move |(id, _)| kept.contains(*id) || !has_original(state, **id))
-}
-
 /// How many of the `lacking` files are required to finish a backup. It does not need files that its
 /// node can recreate, nor the deferred copies of a machine that is off, which were never
 /// acknowledged.
@@ -83,46 +63,11 @@ pub(super) fn count_required(state: &State, lacking: &[(ContentHash, u64)]) -> u
     lacking.iter().filter(|(id, _)| kept.contains(id) && !optional.contains(id)).count()
 }
 
-/// The hashes of a song's audio, cover and lyrics.
-fn files_of(id: TrackId, track: &Track) -> impl Iterator<Item = ContentHash> {
-    let extras =
-        track.derived.iter().filter(|file| file.name == "cover" || file.name.ends_with("lyrics"));
-    let extras = extras.filter_map(|file| ContentHash::from_wire(&file.id).ok());
-    std::iter::once(id.into()).chain(extras)
-}
-
 /// How many irreplaceable songs the restored data folder `data` lacks.
 pub(crate) fn count_missing(state: &State, data: &Path) -> usize {
     let needed = state.songs();
     let files = irreplaceable_tracks(state).map(|(id, _)| ContentHash::from(*id));
     files.filter(|id| needed.contains_key(id) && !song_path(data, id).exists()).count()
-}
-
-/// Whether the backup's node can copy the song again from one of its sources.
-fn has_original(state: &State, track: TrackId) -> bool {
-    let library = state.shard.library();
-    let is_original = |item: &Item| {
-        let source = item.source.and_then(|id| library.source(id));
-        let is_current = !item.is_missing && !item.is_hidden && item.current_track() == Some(track);
-        is_current
-            && source.is_some_and(|source| is_readable_at(source, state.head.place))
-            && !is_own_copy(item, track)
-    };
-    library.items_of(track).any(|item| is_original(item))
-}
-
-/// Whether an item's file is Jam's own copy of the track, as in a backup that an earlier release
-/// has indexed.
-fn is_own_copy(item: &Item, track: TrackId) -> bool {
-    let path = item.details().file.unwrap_or_default().path;
-    let name = Path::new(system::os_str(&path)).file_name();
-    name.and_then(own::hash_in) == Some(track.0)
-}
-
-/// The folder of another machine does not count, because a restored cluster has no other machines.
-fn is_readable_at(source: &Source, node: u64) -> bool {
-    let is_gone = source.is_dropped || source.is_forgotten || source.is_restored;
-    source.node == node && source.is_online && !is_gone
 }
 
 /// Adds the songs that are stored beside `backup` to a restored data folder that lacks them, and

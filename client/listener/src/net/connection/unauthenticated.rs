@@ -63,8 +63,7 @@ pub async fn ask_as_stranger<T>(
         };
 
         maybe_applied |= error.kind() == ErrorKind::Unknown;
-        // A new cluster raises its level within a second or two.
-        if error.kind() == ErrorKind::Refused && error.code != ErrorCode::LevelNeeded {
+        if error.kind() == ErrorKind::Refused {
             return Err(error.into());
         }
         if Instant::now() + error.wait >= deadline || !backoff.pause_before(deadline).await {

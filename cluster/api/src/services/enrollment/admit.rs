@@ -85,6 +85,8 @@ impl EnrollmentService {
         ))
     }
 
+    /// No other refusal of a node that has an id may be `forbidden`, because that node then moves
+    /// its data aside.
     fn refuse_if_removed(&self, node: u64) -> Result<(), ApiError> {
         if !self.cluster.group.read(|shard| shard.is_removed(node)) {
             return Ok(());

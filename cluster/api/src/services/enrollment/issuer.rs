@@ -19,7 +19,7 @@ use tokio::sync::Mutex;
 
 use super::maker::Maker;
 use crate::config::node_file::{
-    CA, CA_KEY, ROSTER, load, load_essential, load_text, save, save_json, with_repair_steps,
+    CA, CA_KEY, LostFile, ROSTER, load, load_essential, load_text, save, save_json,
 };
 
 /// A connection to the peer port with this ALPN protocol needs no certificate, and reaches only
@@ -174,5 +174,5 @@ impl Issuer {
 
 /// The error for a file of this machine's authority that is missing or invalid.
 fn damaged(path: &Path, why: impl std::fmt::Display) -> anyhow::Error {
-    anyhow::Error::msg(with_repair_steps(format!("can't use {}: {why:#}", path.display())))
+    LostFile(format!("can't use {}: {why:#}", path.display())).into()
 }

@@ -43,7 +43,6 @@ pub struct Upgradable {
 
 /// A call that was not upgraded, and had no effect.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct Declined {
     /// The whole request, to be sent over HTTP/2.
     pub request: Request<Body>,

@@ -12,7 +12,6 @@ const STOCK_IMAGE_BYTES_MAX: usize = 1 << 20;
 
 /// An artist of a song.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Artist {
     /// The server's id.
     pub id: String,

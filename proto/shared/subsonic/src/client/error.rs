@@ -4,7 +4,6 @@ use super::codes::{HTTP_BAD_REQUEST, HTTP_GONE, HTTP_METHOD_NOT_ALLOWED, HTTP_NO
 
 /// Why a call to a server failed. The text is for its operator, and holds no credential.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
 pub enum Error {
     /// The connection failed, broke or timed out.
     #[error("the Subsonic server does not answer: {0}; check that it runs, and its URL")]

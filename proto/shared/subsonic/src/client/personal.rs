@@ -10,7 +10,6 @@ const STARS_MAX: u64 = 5;
 /// The account's star, rating and plays of a song, an album or an artist. A value that the server
 /// does not state is 0.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Personal {
     /// Whether it has a star.
     pub is_starred: bool,
@@ -26,7 +25,6 @@ pub struct Personal {
 
 /// An album or an artist that the account has starred or rated.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Named {
     /// The server's id.
     pub id: String,

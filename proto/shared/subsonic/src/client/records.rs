@@ -10,7 +10,6 @@ const SUFFIX_CHARS_MAX: usize = 8;
 /// A song. A field that the server does not state is empty or 0, and texts have no control
 /// characters.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Song {
     /// The server's id.
     pub id: String,
@@ -67,7 +66,6 @@ pub struct Song {
 
 /// A playlist without its songs.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Playlist {
     /// The server's id.
     pub id: String,

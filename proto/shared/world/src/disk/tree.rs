@@ -10,7 +10,6 @@ use crate::system::{entry_metadata, file_times_ns, open_beneath};
 
 /// The type of a folder entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum FileKind {
     /// A regular file.
     File,
@@ -24,7 +23,6 @@ pub enum FileKind {
 
 /// The metadata that reveals a change to a file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Stat {
     /// Links are not followed.
     pub kind: FileKind,

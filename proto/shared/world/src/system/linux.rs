@@ -117,13 +117,6 @@ impl FolderWatches {
         Ok(inotify::add_watch(&self.0, folder, names | WatchFlags::MODIFY | WatchFlags::ATTRIB)?)
     }
 
-    /// Whether an entry whose name `matters` may have changed since the last call. Does not block.
-    pub fn take_changes(&self, matters: fn(&OsStr) -> bool) -> bool {
-        let mut has_changed = false;
-        let is_complete = self.take_events(|_, name, _| has_changed |= name.is_none_or(matters));
-        has_changed || !is_complete
-    }
-
     /// Passes each change since the last call to `report`: the watch, the entry's name, and whether
     /// the entry is a folder. Without a name, the watched folder itself has changed. Returns false
     /// if some were lost. Does not block.

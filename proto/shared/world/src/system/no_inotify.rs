@@ -20,11 +20,6 @@ impl FolderWatches {
     }
 
     /// As on Linux.
-    pub fn take_changes(&self, _matters: fn(&OsStr) -> bool) -> bool {
-        match self.0 {}
-    }
-
-    /// As on Linux.
     pub fn watch(&self, _folder: &Path) -> io::Result<i32> {
         match self.0 {}
     }
