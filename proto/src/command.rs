@@ -273,7 +273,7 @@ impl Rejection {
         Self::other(code, message)
     }
 
-    /// Released functions remove the phrase, because their callers may match on the field `code`.
+    /// Sets or removes the phrase. A pattern on the field `code` matches only without one.
     pub fn with_phrase(mut self, phrase: Option<Phrase>) -> Self {
         if let Self::Other { code, .. } = &mut self {
             *code = code.with_phrase(phrase);

@@ -34,8 +34,8 @@ macro_rules! error_codes {
             /// A code from a newer node, which this version does not know. Nodes use new codes only
             /// for refusals.
             Other(Box<str>),
-            /// A code with the phrase of its message, because the released error types can't get
-            /// a field for it. It equals the plain code, which their `code` methods return.
+            /// A code with the phrase of its message. It equals the plain code, which the `code`
+            /// methods of errors return.
             Phrased(Box<ErrorCode>, Box<Phrase>),
         }
 

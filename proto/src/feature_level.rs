@@ -146,6 +146,8 @@ impl FeatureLevel {
     /// A later hand-off cancels an earlier one for good, and a restarted speaker is no louder than
     /// it was.
     pub const LATEST_HANDOFF: Self = Self(24);
+    /// The lowest level at which a node serves.
+    pub const FLOOR: Self = Self(24);
     /// The highest level that this build knows.
     pub const CURRENT: Self = Self(24);
 }

@@ -438,10 +438,6 @@ impl Order {
 
 impl Rejection {
     /// No song with this row id or entry number is waiting.
-    pub fn row_unknown(row: &dyn std::fmt::Display) -> Self {
-        Self::not_waiting(row).with_phrase(None)
-    }
-
     pub(crate) fn not_waiting(row: &dyn std::fmt::Display) -> Self {
         reject!(
             EntryUnknown::not_waiting,

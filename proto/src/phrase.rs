@@ -157,6 +157,7 @@ mod tests {
     use super::Phrase;
     use crate::command::Rejection;
     use crate::error_code::ErrorCode;
+    use crate::ids::EntryId;
     use crate::library::Regions;
 
     #[test]
@@ -173,10 +174,15 @@ mod tests {
     }
 
     #[test]
-    fn released_functions_return_plain_codes() {
+    fn parsing_regions_returns_a_plain_code() {
         let refused = Regions::parse("a b");
         assert!(matches!(refused, Err(Rejection::Other { code: ErrorCode::Invalid, .. })));
-        let unknown = Rejection::row_unknown(&7);
-        assert!(matches!(unknown, Rejection::Other { code: ErrorCode::EntryUnknown, .. }));
+    }
+
+    #[test]
+    fn an_unknown_row_does_not_become_an_unknown_entry_on_the_wire() {
+        for rejection in [Rejection::not_waiting(&"r12"), Rejection::EntryUnknown(EntryId(12))] {
+            assert_eq!(Rejection::from_wire(&rejection.to_wire()), rejection);
+        }
     }
 }

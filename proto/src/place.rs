@@ -1,6 +1,6 @@
 //! The relation between node ids and Raft ids.
 //!
-//! People know a node by its node id, the `--id` of its jamd, which released names call its
+//! People know a node by its node id, the `--id` of its jamd, which messages call its
 //! *place*. Raft needs a fresh id for each data folder, so a node that was added or replaced has a
 //! different Raft id. The last two digits of the Raft id are the node id. The Raft id also says
 //! whether the node is an edge, so that role can never change.

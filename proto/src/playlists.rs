@@ -151,11 +151,6 @@ impl Playlists {
         self.collections.get(user).is_some_and(|own| own.marks.contains_key(mark))
     }
 
-    /// Whether one person follows another.
-    pub fn follows_person(&self, follower: &Author, other: &Author) -> bool {
-        self.has_mark(&User::of(follower), &Mark::Person(User::of(other)))
-    }
-
     /// Who follows a playlist or a person. People without a login come first.
     pub fn followers(&self, mark: Mark) -> impl Iterator<Item = &User> {
         let from = self.followers.range((mark.clone(), User::Unverified("".into()))..);

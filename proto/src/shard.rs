@@ -29,7 +29,6 @@ mod people;
 mod queries;
 mod quotas;
 mod refound;
-mod released;
 mod rights;
 mod rooms;
 mod sessions;

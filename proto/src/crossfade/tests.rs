@@ -170,7 +170,8 @@ fn a_song_fades_out_when_it_is_skipped_for_an_announcement() {
     let mut room = room_of(vec![song(1, ""), announcement(2)]);
     apply(&mut room, 10, EventKind::Skipped { entry: EntryId(1) });
 
-    assert!(room.fade_out_gain_at(at(10) - Flicks::from_millis(1)) < 0.01);
+    let almost_over = at(10) - Flicks::from_millis(1);
+    assert!(room.fade_out_at(almost_over).expect("a fade-out").gain_at(almost_over) < 0.01);
     assert_eq!((room.fade_out_at(at(10)), room.tail_at(at(10))), (None, None));
 }
 

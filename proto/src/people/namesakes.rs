@@ -1,6 +1,6 @@
 //! Numbers the guests who share a name, so that a host can tell them apart: Sam, Sam 2, Sam 3.
 //!
-//! The number becomes part of the guest's name, so every client shows it, released ones included.
+//! The number becomes part of the guest's name, so every client shows it.
 //! Accounts log in by their names, and are never numbered.
 
 use std::collections::BTreeSet;

@@ -41,11 +41,6 @@ impl Room {
         (until.since(time) <= length).then_some(FadeOut { until, length })
     }
 
-    /// The factor for all that sounds at `time`. It is 1 outside a fade-out.
-    pub fn fade_out_gain_at(&self, time: SharedTime) -> f64 {
-        self.fade_out_at(time).map_or(1.0, |fade_out| fade_out.gain_at(time))
-    }
-
     /// When an event takes effect that listeners can hear from `audible` on.
     ///
     /// A fade-out takes at most half of what is left of the song. So the song that the event was

@@ -163,8 +163,8 @@ impl Shard {
     }
 }
 
-/// Returns the album gain that an `Enqueue` states. It is read from the message, because the
-/// released [`Command`] has no field for it.
+/// Returns the album gain that an `Enqueue` states. It is read from the message, because
+/// [`Command`] has no field for it.
 fn album_gain(logged: &log::RoomCommand) -> Option<Gain> {
     let Kind::Enqueue(enqueue) = logged.command.as_ref()?.kind.as_ref()? else { return None };
     enqueue.album_gain.map(Gain)

@@ -2,7 +2,7 @@
 //!
 //! Listeners level an album by themselves, from the own gains of the entries that are queued so far
 //! (see [`crate::room`]). So the album's gain replaces the song's own gain in each of its entries,
-//! and the listeners of every release compute that same gain.
+//! and every listener computes that same gain.
 
 use std::sync::Arc;
 

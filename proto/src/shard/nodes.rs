@@ -1,5 +1,5 @@
 //! Maps each node id, the `--id` that an operator gives a node, to the Raft id that holds it now.
-//! Messages and released names call a node id a *place*.
+//! Messages call a node id a *place*.
 
 use super::{Outcome, Shard};
 use crate::convert::Malformed;

@@ -259,7 +259,7 @@ impl Session {
             stored.number = last.number;
             stored.payload = payload.encode_to_vec();
 
-            // The stored state must be the same on nodes whose release has no phrases.
+            // A stored reply has no phrase, as in the session's own copy.
             let mut reply = last.reply.to_wire();
             if let Some(rejection) = &mut reply.rejection {
                 rejection.phrase.clear();

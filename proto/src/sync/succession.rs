@@ -10,8 +10,7 @@ use crate::convert::within_range;
 use crate::time::SharedTime;
 use crate::wire::log::v1 as log;
 
-/// An error bound on a time, and the rate at which the bound grows. Released names call such a
-/// bound a *doubt*.
+/// An error bound on a time, and the rate at which the bound grows.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Doubt {
     /// The bound at one instant, ns. It is never negative, and `i64::MAX` means that the error is

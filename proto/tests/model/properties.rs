@@ -376,10 +376,3 @@ fn event() -> impl Strategy<Value = Event> {
         kind,
     })
 }
-
-#[test]
-fn an_unknown_row_does_not_become_an_unknown_entry_on_the_wire() {
-    for rejection in [Rejection::row_unknown(&"r12"), Rejection::EntryUnknown(EntryId(12))] {
-        assert_eq!(Rejection::from_wire(&rejection.to_wire()), rejection);
-    }
-}

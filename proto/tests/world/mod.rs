@@ -75,7 +75,12 @@ impl World {
                 let time = instant(time);
                 self.here().tail_at(time).iter().map(|tail| show::tail(tail, time)).collect()
             }
-            ["level", time] => vec![format!("{:.2}", self.here().fade_out_gain_at(instant(time)))],
+            ["level", time] => {
+                let time = instant(time);
+                let gain =
+                    self.here().fade_out_at(time).map_or(1.0, |fade_out| fade_out.gain_at(time));
+                vec![format!("{gain:.2}")]
+            }
             ["queue", time] => {
                 self.here().queue_at(instant(time)).iter().map(show::entry).collect()
             }

@@ -251,7 +251,7 @@ impl RoomOrders {
 }
 
 /// Whether a room needs an order because it has fair turns. A queue without an order takes turns by
-/// rules of its own. Released listeners apply those rules too, so they cannot change.
+/// rules of its own. Listeners apply those rules too, so they cannot change.
 fn requires_order(core: &Core, code: &RoomCode) -> bool {
     core.has_controls()
         && core.room(code).is_some_and(|room| room.settings().is_on(Switch::FairTurns))

@@ -66,10 +66,10 @@ fn a_saved_play_queue_is_in_snapshots_and_goes_with_its_person() {
     lists.done(CAT, save(vec![2, 1], 1));
     assert_eq!(lists.edit(CAT, save(vec![1], 1)), Err(Invalid));
     assert_eq!(lists.edit(CAT, save(vec![1; BATCH_MAX + 1], 0)), Err(Limit));
-    assert_eq!(lists.0.shard.play_queue_of(&user(CAT)).expect("a queue").items, [2, 1]);
+    assert_eq!(lists.0.shard.playlists().play_queue_of(&user(CAT)).expect("a queue").items, [2, 1]);
     assert_eq!(lists.0.shard.playlists().revision(), revision);
     lists.0.grant(by(CAT), People::Forget(id(CAT)));
-    assert_eq!(lists.0.shard.play_queue_of(&user(CAT)), None);
+    assert_eq!(lists.0.shard.playlists().play_queue_of(&user(CAT)), None);
 }
 
 #[test]
@@ -77,7 +77,10 @@ fn visibility_decides_who_reads_and_who_finds_a_playlist() {
     let mut lists = Lists::new();
     let access = |lists: &Lists, who| {
         let (shard, user) = (&lists.0.shard, user(who));
-        (shard.playlist_for(&user, LIST).is_ok(), shard.playlists_listed_for(&user).len())
+        (
+            shard.playlists().playlist_for(shard.view(), &user, LIST).is_ok(),
+            shard.playlists().playlists_listed_for(shard.view(), &user).len(),
+        )
     };
     assert_eq!([CAT, OPERATOR].map(|who| access(&lists, who)), [(false, 0); 2]);
     assert_eq!(lists.edit(CAT, follow(LIST)), Err(ItemUnknown));

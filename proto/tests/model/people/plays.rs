@@ -216,7 +216,13 @@ fn a_set_list_outlives_its_guests_and_its_room() -> Result<(), Rejection> {
     cluster.does(BOB, Command::Close);
     assert!(cluster.shard.plays().of(&person(GUEST)).is_empty());
     assert_eq!(cluster.set_list(), [(1, 1, 100)]);
-    let may = |(who, operates)| cluster.shard.may_report(&person(who), operates, &room()).is_ok();
+    let may = |(who, operates)| {
+        cluster
+            .shard
+            .plays()
+            .may_report(cluster.shard.core(), &person(who), operates, &room())
+            .is_ok()
+    };
     assert_eq!([(BOB, false), (GUEST, false), (OPERATOR, true)].map(may), [true, false, true]);
     Ok(())
 }

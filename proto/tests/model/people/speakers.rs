@@ -78,7 +78,8 @@ impl Cluster {
         changes
             .into_iter()
             .for_each(|kind| self.change_speakers(BOB, kind).expect("it is applied"));
-        let speakers = self.shard.speaker_list(PersonId([BOB; 16])).speakers;
+        let speakers =
+            self.shard.speakers().speaker_list(self.shard.core(), PersonId([BOB; 16])).speakers;
         speakers.into_iter().filter(|it| it.sounds).map(|it| it.name).collect()
     }
 
@@ -130,7 +131,12 @@ fn a_request_to_stop_local_playback_lasts_until_the_speaker_reports_again() {
         (plays(""), "", false),
     ] {
         cluster.sounding_after([change]);
-        let listed = cluster.shard.speaker_list(PersonId([BOB; 16])).speakers.remove(0);
+        let listed = cluster
+            .shard
+            .speakers()
+            .speaker_list(cluster.shard.core(), PersonId([BOB; 16]))
+            .speakers
+            .remove(0);
         assert_eq!(listed.local_title, title);
         assert_eq!(listed.is_asked_to_stop_local, is_asked);
     }
@@ -153,7 +159,12 @@ fn a_restarted_player_inherits_the_sound_unless_it_stays_silent() {
             ..Default::default()
         });
         assert_eq!(cluster.sounding_after([restarted, dropped(1, 0)]), "");
-        let heir = cluster.shard.speaker_list(PersonId([BOB; 16])).speakers.remove(0);
+        let heir = cluster
+            .shard
+            .speakers()
+            .speaker_list(cluster.shard.core(), PersonId([BOB; 16]))
+            .speakers
+            .remove(0);
         assert_eq!(heir.asked_room == own().as_str(), inherits);
     }
 }

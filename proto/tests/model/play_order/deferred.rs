@@ -32,7 +32,11 @@ fn queued_fresh_and_irreplaceable_songs_stay_essential() {
     jam.upload(4);
     assert_eq!(jam.send(ANN, enqueue(1)), Ok(()));
     let essential =
-        |jam: &Jam| Vec::from_iter((1..=4).filter(|it| jam.shard.is_essential(track(*it))));
+        |jam: &Jam| {
+            Vec::from_iter((1..=4).filter(|it| {
+                jam.shard.deferred_tracks().is_essential(jam.shard.core(), track(*it))
+            }))
+        };
     jam.defer_copies();
     assert_eq!(essential(&jam), [1, 2, 3, 4], "they are about to be queued");
     jam.set_online(false);

@@ -120,7 +120,7 @@ fn undoing_a_list_returns_to_the_earlier_one_as_it_was() {
         let songs = jam.albums.concat();
         jam.does(BOB, Control::Start { source: Source::Library, songs, first: 4, seed: 0, now });
         jam.restart();
-        assert!(!jam.shard.can_undo_clear(&code()));
+        assert!(!jam.shard.evenings().can_undo_clear(jam.shard.orders(), &code()));
         assert_eq!(jam.undo_list(CAT), Err(ErrorCode::NotAllowed));
         assert_eq!(jam.undo_list(ANN), Err(ErrorCode::Invalid), "it is another DJ's list");
 
@@ -129,7 +129,7 @@ fn undoing_a_list_returns_to_the_earlier_one_as_it_was() {
 
         assert_eq!(jam.heard(), Some(2), "seed {seed}, {now}");
         assert_eq!(jam.rows(), before, "seed {seed}, {now}");
-        assert!(jam.shard.removed_requests(&code()).is_empty());
+        assert!(jam.shard.orders().removed_requests(&code()).is_empty());
         assert_eq!(jam.undo_list(ANN), Err(ErrorCode::Invalid), "only the last list is kept");
         assert_eq!(jam.go_back(), [1]);
     }

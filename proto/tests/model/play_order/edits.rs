@@ -47,7 +47,12 @@ fn moving_the_current_song_down_its_playlist_passes_no_song() {
         [([1, 3, 4, 5, 2, 6], vec![3, 4, 5, 6]), ([3, 1, 2, 4, 5, 6], vec![4, 5, 6])]
     {
         let members = edited.map(|key| Slot::new(key, ItemId(key)));
-        let whole = jam.shard.whole_list(order.list().expect("a list"), &members, false);
+        let whole = jam.shard.orders().whole_list(
+            jam.shard.view(),
+            order.list().expect("a list"),
+            &members,
+            false,
+        );
         assert_eq!(Vec::from_iter(whole.remaining().map(|slot| slot.key)), rest);
     }
 }

@@ -39,7 +39,11 @@ impl Jam {
     }
 
     fn recap(&self) -> Vec<log::SetListSong> {
-        let seen = self.shard.recap_seen_by(&User::new(None, ANN), &code()).expect("her room");
+        let seen = self
+            .shard
+            .evenings()
+            .recap_seen_by(self.shard.view(), &User::new(None, ANN), &code())
+            .expect("her room");
         seen.map(|(_, songs)| songs.to_vec()).unwrap_or_default()
     }
 
@@ -48,7 +52,7 @@ impl Jam {
     }
 
     fn wishes(&self) -> Vec<(&str, usize)> {
-        let list = self.shard.wish_list(&User::new(None, ANN));
+        let list = self.shard.wishes().wish_list(&User::new(None, ANN));
         list.iter().map(|wish| (wish.text.as_str(), wish.by.len())).collect()
     }
 }
@@ -151,7 +155,7 @@ fn a_recap_has_the_whole_evening_with_its_upvotes() {
     assert_eq!(jam.set_list(), [1, 152, 151].into_iter().chain(2..=120).collect::<Vec<_>>());
     let first: Vec<_> = jam.recap().into_iter().take(2).map(|it| (it.by, it.upvotes)).collect();
     assert_eq!(first, [(String::new(), 0), (format!("user-{DAN}"), 2)]);
-    assert_eq!(jam.shard.evenings_of(&User::new(None, DAN))[0].1.len(), 1);
+    assert_eq!(jam.shard.evenings().evenings_of(&User::new(None, DAN))[0].1.len(), 1);
     jam.change_people(Actor::Anonymous, People::ForgetUnverified(DAN.into()));
     assert!(!jam.snapshot_has(DAN));
     assert_eq!(jam.recap()[1].by, "user-someone");

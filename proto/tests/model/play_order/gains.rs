@@ -179,7 +179,7 @@ fn files_play_at_the_stated_gain_with_and_without_an_order() {
                 Ok(())
             );
         }
-        assert_eq!(jam.shard.stored_order(&code()).is_some(), has_order);
+        assert_eq!(jam.shard.orders().stored_order(&code()).is_some(), has_order);
         (1..=3).for_each(|song| enqueue(&mut jam, u64::from(song), song, Some(-600)));
         jam.restart();
         let queue = jam.room().queue_at(jam.now);

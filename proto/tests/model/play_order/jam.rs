@@ -123,7 +123,14 @@ impl Jam {
             self.listener.as_ref() == self.shard.room(&code()).map(AsRef::as_ref),
             "the listener differs after {entry:?}"
         );
-        assert!(!self.shard.deferred().any(|it| self.shard.is_queued(it)), "after {entry:?}");
+        assert!(
+            !self
+                .shard
+                .deferred_tracks()
+                .iter(self.shard.core())
+                .any(|it| self.shard.is_queued(it)),
+            "after {entry:?}"
+        );
 
         // In a room that fades, a skip takes effect only after its fade-out.
         if let Some(room) = &self.listener
@@ -139,8 +146,9 @@ impl Jam {
         let Outcome::Command(reply) = self.apply(op) else { panic!("no reply") };
         let Some(refusal) = reply.rejection else { return Ok(()) };
         let is_same = before.library() == self.shard.library()
-            && before.stored_order(&code()) == self.shard.stored_order(&code())
-            && before.can_undo_clear(&code()) == self.shard.can_undo_clear(&code())
+            && before.orders().stored_order(&code()) == self.shard.orders().stored_order(&code())
+            && before.evenings().can_undo_clear(before.orders(), &code())
+                == self.shard.evenings().can_undo_clear(self.shard.orders(), &code())
             && before.rooms().eq(self.shard.rooms());
         assert!(is_same, "a refusal changed the state: {refusal}");
         Err(refusal.code())
@@ -338,13 +346,17 @@ impl Jam {
     }
 
     pub fn order(&self) -> Order {
-        self.shard.order_at(&code(), self.now).expect("the room")
+        self.shard.orders().order_at(self.shard.view(), &code(), self.now).expect("the room")
     }
 
     pub fn whole(&self, list: &List) -> List {
-        let members =
-            self.shard.list_members(&self.shard.list_viewer(&code(), list), list, list.seed == 0);
-        self.shard.whole_list(list, &members, false)
+        let members = self.shard.orders().list_members(
+            self.shard.view(),
+            &self.shard.orders().list_viewer(self.shard.view(), &code(), list),
+            list,
+            list.seed == 0,
+        );
+        self.shard.orders().whole_list(self.shard.view(), list, &members, false)
     }
 
     /// All that follows the current song, as a node shows it.

@@ -31,7 +31,7 @@ impl Jam {
     /// Each removed song, with who removed it.
     fn removed(&self) -> Vec<(Song, String)> {
         let removal = |row: &Row| (song(row), row.removed_by().expect("a removal").to_string());
-        self.shard.removed_requests(&code()).iter().map(removal).collect()
+        self.shard.orders().removed_requests(&code()).iter().map(removal).collect()
     }
 }
 
@@ -137,7 +137,7 @@ fn removals_from_a_plain_queue_are_undone_in_place() {
 
     assert_eq!(jam.songs(), [2, 3, 4, 5]);
     assert!(jam.rows().iter().all(|row| row.by.name() == CAT));
-    assert!(jam.shard.stored_order(&code()).is_none());
+    assert!(jam.shard.orders().stored_order(&code()).is_none());
 }
 
 #[test]

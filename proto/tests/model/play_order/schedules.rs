@@ -137,8 +137,8 @@ fn a_late_last_song_ends_the_evening_as_of_when_it_was_due() {
     let mut jam = with_time(weekly("last-song"));
     assert_eq!(jam.fire(9 * 3600), Ok(()));
     assert_eq!(jam.waiting_at().0, None);
-    assert_eq!(jam.shard.recap_unix(&code()), Some(DUE));
-    assert!(jam.shard.are_requests_closed(&code()) && jam.misses().is_empty());
+    assert_eq!(jam.shard.evenings().recap_unix(&code()), Some(DUE));
+    assert!(jam.shard.evenings().are_requests_closed(&code()) && jam.misses().is_empty());
 }
 
 #[test]
@@ -201,10 +201,10 @@ fn a_start_opens_requests_after_the_last_song_unless_it_fails() {
         assert_eq!(jam.send(ANN, Command::Pause { entry: None }), Ok(()));
 
         assert_eq!(jam.fire_library(8), Err(ErrorCode::NotCopied));
-        assert!(jam.shard.are_requests_closed(&code()));
+        assert!(jam.shard.evenings().are_requests_closed(&code()));
         jam.copy(8);
         assert_eq!(jam.fire_library(8), Ok(()));
-        assert!(!jam.shard.are_requests_closed(&code()) && jam.room().is_playing());
+        assert!(!jam.shard.evenings().are_requests_closed(&code()) && jam.room().is_playing());
         assert_eq!(jam.heard(), Some(8));
         assert_eq!(jam.room().last_action().map(|last| last.by.name()), Some("the schedule"));
         assert_eq!(jam.order().list().map(|list| list.by.name()), Some(ANN));
@@ -237,7 +237,7 @@ fn a_time_calls_the_last_song() {
     let mut jam = with_time(weekly("last-song"));
     assert_eq!(jam.fire(0), Ok(()));
     assert_eq!(jam.listen(9), [1]);
-    assert_eq!(jam.shard.recap_unix(&code()), Some(DUE));
+    assert_eq!(jam.shard.evenings().recap_unix(&code()), Some(DUE));
 }
 
 #[test]

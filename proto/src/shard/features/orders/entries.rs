@@ -1,4 +1,4 @@
-//! Derives a room's queue from its order, with events that every released listener understands.
+//! Derives a room's queue from its order, with events that every listener understands.
 
 mod announcements;
 mod plan;

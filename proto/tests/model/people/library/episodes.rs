@@ -43,7 +43,13 @@ fn a_guest_has_a_position_only_in_what_their_room_plays() {
     catalog.does(GUEST, heard(7));
     let guest = Author::new(Some(PersonId([GUEST; 16])), "");
     assert_eq!(
-        catalog.0.shard.position_in(&guest, catalog.item(1)).map(|it| it.position_ms),
+        catalog
+            .0
+            .shard
+            .library()
+            .positions()
+            .position_in(catalog.0.shard.core(), &guest, catalog.item(1))
+            .map(|it| it.position_ms),
         Some(7)
     );
 }
@@ -59,15 +65,26 @@ fn an_entry_that_follows_a_song_plays_nothing_of_its_beginning() {
     catalog.0.send(BOB, BOB, Command::Play { entry: None });
     let at = |catalog: &Catalog, time| catalog.0.shard.room(&room()).expect("the room").at(time);
     let end = at(&catalog, SharedTime::from_millis(101_000)).until.expect("it plays");
-    assert!(catalog.0.shard.due_resumes(end - Flicks::from_secs(5)).is_empty());
+    assert!(
+        catalog
+            .0
+            .shard
+            .library()
+            .positions()
+            .due_resumes(catalog.0.shard.core(), end - Flicks::from_secs(5))
+            .is_empty()
+    );
 
     let before = end - Flicks::from_secs(1);
     catalog.0.now_secs = before.as_millis() / 1000;
-    for resume in catalog.0.shard.due_resumes(before) {
+    for resume in catalog.0.shard.library().positions().due_resumes(catalog.0.shard.core(), before)
+    {
         catalog.does(NODE, Kind::ResumeEntry(resume));
     }
     assert_eq!(at(&catalog, end - Flicks(1)).entry.map(|it| it.track), Some(track(2)));
     assert_eq!(at(&catalog, end).entry.map(|it| it.track), Some(track(1)));
     assert_eq!(at(&catalog, end).position, Flicks::from_secs(90));
-    assert!(catalog.0.shard.due_resumes(end).is_empty());
+    assert!(
+        catalog.0.shard.library().positions().due_resumes(catalog.0.shard.core(), end).is_empty()
+    );
 }

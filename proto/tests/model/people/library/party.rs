@@ -81,8 +81,13 @@ impl Catalog {
 
     /// The titles that a person's snapshot has outside the queue.
     fn past_of(&self, who: u8) -> String {
-        let sent =
-            self.0.shard.room_seen_by(Some(person(who)), &room()).expect("the room").to_wire();
+        let sent = self
+            .0
+            .shard
+            .guest_access()
+            .room_seen_by(self.0.shard.core(), Some(person(who)), &room())
+            .expect("the room")
+            .to_wire();
         Room::from_wire(&sent).expect("a valid snapshot");
         sent.history.iter().chain(&sent.leaving).map(|entry| entry.title.clone()).collect()
     }
@@ -177,7 +182,13 @@ fn the_history_of_each_guest_begins_with_their_arrival() {
     }
     let (all, shard) = ([BOB, SAM, TOM], &catalog.0.shard);
     assert_eq!(all.map(|who| catalog.past_of(who)), ["12", "2", ""]);
-    assert_eq!(all.map(|who| shard.plays_seen_by(Some(person(who)), &room()).len()), [2, 1, 0]);
+    assert_eq!(
+        all.map(|who| shard
+            .guest_access()
+            .plays_seen_by(shard.core(), shard.plays(), Some(person(who)), &room())
+            .len()),
+        [2, 1, 0]
+    );
     assert_eq!(all.map(|who| shard.may_hear(person(who), &track(2))), [true, true, false]);
     let back = Command::Back { entry: Some(EntryId(3)) };
     assert_eq!(catalog.0.send(TOM, TOM, back.clone()), Some(Rejection::NoHistory));
@@ -273,7 +284,12 @@ fn invites_and_recaps_show_a_guest_only_what_the_room_did_also_once_it_is_closed
     catalog.0.apply(Op::RaiseLevel(log::RaiseLevel { level: FeatureLevel::DAILY.0 }));
     let is_previewed = |catalog: &Catalog| {
         let now = jam_proto::time::SharedTime::from_millis(1000 * catalog.0.now_secs);
-        catalog.0.shard.song_for_invite(&room(), now).is_some()
+        catalog
+            .0
+            .shard
+            .guest_access()
+            .song_for_invite(catalog.0.shard.core(), &room(), now)
+            .is_some()
     };
     catalog.play_library(vec![1, 2, 9]);
     catalog.0.now_secs += 700;
@@ -289,8 +305,11 @@ fn invites_and_recaps_show_a_guest_only_what_the_room_did_also_once_it_is_closed
     catalog.0.now_secs += 700;
     catalog.arrive(TOM);
     let recap = |catalog: &Catalog, who: u8| {
-        let seen =
-            catalog.0.shard.recap_seen_by(&jam_proto::author::User::Person(person(who)), &room());
+        let seen = catalog.0.shard.evenings().recap_seen_by(
+            catalog.0.shard.view(),
+            &jam_proto::author::User::Person(person(who)),
+            &room(),
+        );
         seen.map(|it| it.iter().flat_map(|it| it.1).map(|song| song.item).collect::<Vec<_>>())
     };
     let expected = [Ok(vec![1, 9]), Ok(vec![9]), Ok(vec![])];

@@ -55,7 +55,10 @@ fn likes_ratings_and_entries_move_to_the_song() {
     assert_eq!(entries, [(1, SONG), (2, SONG), (3, 1), (4, SONG)]);
     assert_eq!(lists.likes(BOB), [SONG]);
     let shard = &lists.0.shard;
-    assert_eq!(shard.ratings_of(&user(BOB)).rating(Subject::Song(ItemId(SONG))), 4);
+    assert_eq!(
+        shard.playlists().ratings_of(shard.core(), &user(BOB)).rating(Subject::Song(ItemId(SONG))),
+        4
+    );
     assert_eq!(shard.library().item(ItemId(UPLOAD)).map(|it| it.id), Some(ItemId(SONG)));
     assert!(shard.library().is_held(ItemId(SONG)));
 }

@@ -65,7 +65,10 @@ fn later(lists: &mut Lists, secs: i64, who: u8, kind: Kind) -> Result<(), ErrorC
 fn open(lists: &Lists) -> Vec<String> {
     let (shard, cat) = (&lists.0.shard, user(CAT));
     let inbox = shard.playlists().inbox(&cat);
-    let open = inbox.invitations.iter().filter(|it| shard.is_invitation_open(&cat, it, 1));
+    let open = inbox
+        .invitations
+        .iter()
+        .filter(|it| shard.playlists().is_invitation_open(shard.view(), &cat, it, 1));
     open.map(log::StoredInvitation::id).collect()
 }
 

@@ -42,7 +42,12 @@ fn import((run, batch, last): (u32, u32, bool), records: &[(&str, bool, u32)]) -
 }
 
 fn rating(lists: &Lists, id: &str) -> u32 {
-    lists.0.shard.ratings_of(&user(CAT)).rating(Subject::parse(id).expect("an id"))
+    lists
+        .0
+        .shard
+        .playlists()
+        .ratings_of(lists.0.shard.core(), &user(CAT))
+        .rating(Subject::parse(id).expect("an id"))
 }
 
 fn plays(lists: &Lists) -> [u32; 3] {
@@ -67,7 +72,15 @@ fn ratings_are_validated_private_and_deleted_with_their_person() {
     assert_eq!(rating(&lists, "song-1"), 4);
     lists.done(CAT, import((1, 0, true), &[("song-2", true, 3)]));
     lists.0.grant(by(CAT), log::people_change::Kind::Forget(id(CAT)));
-    assert!(lists.0.shard.ratings_of(&user(CAT)).subjects().is_empty());
+    assert!(
+        lists
+            .0
+            .shard
+            .playlists()
+            .ratings_of(lists.0.shard.core(), &user(CAT))
+            .subjects()
+            .is_empty()
+    );
     lists.assert_restorable();
 }
 
@@ -149,7 +162,13 @@ fn removals_and_origins_are_stored_from_their_level_and_deleted_with_their_perso
         Kind::ImportRatings(ImportRatingsRequest { run, last: true, records, ..Default::default() })
     };
     let origins = |lists: &Lists, id| {
-        lists.0.shard.ratings_of(&user(CAT)).origins(Subject::Song(ItemId(id))).len()
+        lists
+            .0
+            .shard
+            .playlists()
+            .ratings_of(lists.0.shard.core(), &user(CAT))
+            .origins(Subject::Song(ItemId(id)))
+            .len()
     };
 
     let mut lists = start();

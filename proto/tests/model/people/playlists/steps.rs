@@ -139,7 +139,11 @@ impl Lists {
     }
 
     pub fn list(&self) -> &Playlist {
-        self.0.shard.playlist_for(&user(BOB), LIST).expect("Bob's playlist")
+        self.0
+            .shard
+            .playlists()
+            .playlist_for(self.0.shard.view(), &user(BOB), LIST)
+            .expect("Bob's playlist")
     }
 
     pub fn order(&self) -> Vec<u32> {

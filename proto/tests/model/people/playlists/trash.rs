@@ -81,7 +81,14 @@ fn a_deleted_playlist_is_gone_until_its_owner_restores_it_as_a_private_one() {
     assert_eq!(lists.list().visibility, Visibility::Private);
     assert!(lists.0.shard.playlists().revision_for(&user(BOB)) > seen);
     for other in [CAT, OPERATOR] {
-        assert!(lists.0.shard.playlist_for(&user(other), LIST).is_err());
+        assert!(
+            lists
+                .0
+                .shard
+                .playlists()
+                .playlist_for(lists.0.shard.view(), &user(other), LIST)
+                .is_err()
+        );
         assert!(lists.0.shard.playlists().of(&user(other)).is_empty());
     }
     assert_eq!(lists.edit(BOB, RESTORE), Err(ItemUnknown));
@@ -99,7 +106,12 @@ fn an_invitation_does_not_return_with_its_playlist() {
     let invite = log::SocialChange { kind: Some(log::social_change::Kind::Invite(invitation)) };
     let is_open = |lists: &Lists| {
         let inbox = lists.0.shard.playlists().inbox(&user(CAT));
-        lists.0.shard.is_invitation_open(&user(CAT), &inbox.invitations[0], 1)
+        lists.0.shard.playlists().is_invitation_open(
+            lists.0.shard.view(),
+            &user(CAT),
+            &inbox.invitations[0],
+            1,
+        )
     };
     lists.done(BOB, Kind::Social(invite));
     assert!(is_open(&lists));

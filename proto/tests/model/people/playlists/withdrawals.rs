@@ -80,7 +80,15 @@ fn a_private_upload_that_was_merged_into_its_backup_is_private_again() {
 
     assert_eq!(lists.playable(BOB), [1, 2, 3]);
     assert_eq!(lists.likes(BOB), [SONG]);
-    assert_eq!(lists.0.shard.ratings_of(&user(BOB)).rating(Subject::Song(ItemId(SONG))), 4);
+    assert_eq!(
+        lists
+            .0
+            .shard
+            .playlists()
+            .ratings_of(lists.0.shard.core(), &user(BOB))
+            .rating(Subject::Song(ItemId(SONG))),
+        4
+    );
     assert!(is_audio_kept(&mut lists));
 
     lists.done(BOB, share("public", &[]));

@@ -111,7 +111,10 @@ impl Home {
     }
 
     fn list(&self, person: u8) -> SpeakerList {
-        self.cluster.shard.speaker_list(PersonId([person; 16]))
+        self.cluster
+            .shard
+            .speakers()
+            .speaker_list(self.cluster.shard.core(), PersonId([person; 16]))
     }
 
     fn seen_by(&self, person: u8) -> HouseSpeaker {

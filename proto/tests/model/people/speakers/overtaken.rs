@@ -66,7 +66,7 @@ fn change_live(cluster: &mut Cluster, caller: Option<log::Caller>, kind: Live) {
 }
 
 fn row(cluster: &Cluster, number: usize) -> wire::Speaker {
-    let list = cluster.shard.speaker_list(PersonId([BOB; 16]));
+    let list = cluster.shard.speakers().speaker_list(cluster.shard.core(), PersonId([BOB; 16]));
     list.speakers.into_iter().find(|row| row.id == speaker(number)).expect("it is listed")
 }
 

@@ -340,11 +340,16 @@ fn a_song_that_clips_interrupt_is_one_play_and_once_in_the_recap() {
         hear_a_part(&mut jam);
     }
 
-    let plays = jam.shard.plays_seen_by(None, &code());
+    let plays =
+        jam.shard.guest_access().plays_seen_by(jam.shard.core(), jam.shard.plays(), None, &code());
     assert_eq!(Vec::from_iter(plays.iter().map(|play| play.heard_ms)), [60_000]);
 
     jam.call_last_song(1000);
-    let recap = jam.shard.recap_seen_by(&User::new(None, ANN), &code()).expect("her room");
+    let recap = jam
+        .shard
+        .evenings()
+        .recap_seen_by(jam.shard.view(), &User::new(None, ANN), &code())
+        .expect("her room");
     let (_, songs) = recap.expect("a recap");
     assert_eq!(Vec::from_iter(songs.iter().map(|song| song.item)), [1]);
 }

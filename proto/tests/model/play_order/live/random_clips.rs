@@ -87,7 +87,12 @@ impl Jam {
 
         if was_playing {
             hear_a_part(&mut jam);
-            let plays = jam.shard.plays_seen_by(None, &code());
+            let plays = jam.shard.guest_access().plays_seen_by(
+                jam.shard.core(),
+                jam.shard.plays(),
+                None,
+                &code(),
+            );
             let heard_ms = Vec::from_iter(plays.iter().map(|play| play.heard_ms));
             assert_eq!(heard_ms, [40_000], "the plays {about}");
         }

@@ -140,7 +140,9 @@ fn a_start_keeps_the_request_that_is_current() {
 
         assert_eq!(jam.fire_library(3), Ok(()));
         assert!(jam.room().is_playing() && jam.room().live().is_none(), "{station:?}");
-        assert!(jam.history().is_empty() && jam.shard.removed_requests(&code()).is_empty());
+        assert!(
+            jam.history().is_empty() && jam.shard.orders().removed_requests(&code()).is_empty()
+        );
         assert_eq!(jam.listen(3), [3, 6, 4], "{station:?}");
     }
 }
@@ -172,7 +174,9 @@ fn a_late_last_song_tells_the_authors_of_what_it_drops() {
 
     assert_eq!(jam.heard(), None);
     assert!(jam.history().is_empty());
-    let told = Vec::from_iter(jam.shard.removed_requests(&code()).iter().map(|row| row.by.name()));
+    let told = Vec::from_iter(
+        jam.shard.orders().removed_requests(&code()).iter().map(|row| row.by.name()),
+    );
     assert_eq!(told, [CAT]);
     assert_eq!(jam.misses(), ["the evening was over before the announcement 'Last orders'"]);
 }

@@ -62,7 +62,7 @@ fn an_announcement_plays_once_and_takes_no_turn() {
 
         assert_eq!(jam.listen(6), [1, CLIP, 6, 8, 7, 2]);
         assert!(!jam.listen(12).contains(&CLIP));
-        assert!(jam.shard.removed_requests(&code()).is_empty());
+        assert!(jam.shard.orders().removed_requests(&code()).is_empty());
         jam.restart();
     }
 }
@@ -183,12 +183,17 @@ fn an_announcement_is_no_play_and_is_not_in_the_recap() {
         caller: Some(log::Caller { user: ANN.into(), ..Default::default() }),
         kind: Some(log::plays_change::Kind::Record(record)),
     })));
-    let plays = jam.shard.plays_seen_by(None, &code());
+    let plays =
+        jam.shard.guest_access().plays_seen_by(jam.shard.core(), jam.shard.plays(), None, &code());
     assert_eq!(Vec::from_iter(plays.iter().map(|play| play.entry)), [entries[0]]);
 
     jam.call_last_song(1000);
     assert_eq!(jam.listen(9), [CLIP, 2]);
-    let recap = jam.shard.recap_seen_by(&User::new(None, ANN), &code()).expect("her room");
+    let recap = jam
+        .shard
+        .evenings()
+        .recap_seen_by(jam.shard.view(), &User::new(None, ANN), &code())
+        .expect("her room");
     let (_, songs) = recap.expect("a recap");
     assert_eq!(Vec::from_iter(songs.iter().map(|song| song.item)), [1, 2]);
 }

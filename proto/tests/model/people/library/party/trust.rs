@@ -20,7 +20,11 @@ impl Catalog {
     }
 
     fn recap_of(&self, who: u8) -> Vec<u32> {
-        let seen = self.0.shard.recap_seen_by(&User::Person(person(who)), &room());
+        let seen = self.0.shard.evenings().recap_seen_by(
+            self.0.shard.view(),
+            &User::Person(person(who)),
+            &room(),
+        );
         seen.expect("a member").iter().flat_map(|it| it.1).map(|song| song.item).collect()
     }
 }
@@ -47,7 +51,7 @@ fn the_first_guest_ends_a_restricted_song_that_has_outlasted_its_list() {
         catalog.arrive(SAM);
         assert_eq!([catalog.queue(), catalog.past_of(SAM)], ["", ""], "{index}");
         assert!(catalog.recap_of(SAM).is_empty(), "{index}");
-        assert!(catalog.0.shard.removed_requests(&room()).is_empty(), "{index}");
+        assert!(catalog.0.shard.orders().removed_requests(&room()).is_empty(), "{index}");
         assert!(!catalog.0.shard.may_hear(person(SAM), &track(1)), "{index}");
     }
 }
@@ -63,7 +67,7 @@ fn the_first_guest_ends_a_skipped_restricted_song_that_waits_for_the_next_copy()
     catalog.arrive(SAM);
     assert_eq!([catalog.queue(), catalog.past_of(SAM)], ["", ""]);
     assert!(!catalog.0.shard.may_hear(person(SAM), &track(1)));
-    let order = catalog.0.shard.stored_order(&room()).expect("an order");
+    let order = catalog.0.shard.orders().stored_order(&room()).expect("an order");
     assert_eq!(order.current.as_ref().and_then(|row| row.item), Some(ItemId(10)));
 }
 
