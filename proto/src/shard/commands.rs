@@ -12,6 +12,7 @@ use crate::convert::Malformed;
 use crate::event::{Event, EventKind};
 use crate::ids::{DeviceId, Revision, RoomCode};
 use crate::loudness::Gain;
+use crate::people::Person;
 use crate::rules::{Access, Role, Setting};
 use crate::wire::log::v1 as log;
 use crate::wire::v1::command::Kind;
@@ -72,6 +73,34 @@ impl Shard {
 
         self.sessions.settle(request, reply, times.aged);
         Ok(applied)
+    }
+
+    /// Whether a command was already applied or refused, so that the log would only repeat its
+    /// reply.
+    pub fn is_settled(&self, request: &RoomCommand) -> bool {
+        matches!(self.sessions.admit(request), Admission::Repeated(_))
+    }
+
+    /// Admits a command only from the session's own person, on a device that is logged in. To
+    /// anybody else the session appears expired. Also returns the device's owner.
+    fn admit(
+        &self,
+        request: &RoomCommand,
+        device: Option<DeviceId>,
+    ) -> (Admission, Option<&Person>) {
+        let sender = device.and_then(|device| self.core.people.of_device(device));
+        let owner = self.sessions.user(&request.session).and_then(Author::id);
+        let is_logged_out = device.is_some() && sender.is_none();
+        if owner != sender.map(|sender| sender.id) || is_logged_out {
+            return (Admission::Refused(Rejection::SessionExpired), None);
+        }
+
+        // A session stores a person's id without the name, so the current name is filled in here.
+        let admission = match (self.sessions.admit(request), sender) {
+            (Admission::New(_), Some(sender)) => Admission::New(sender.author.clone()),
+            (admission, _) => admission,
+        };
+        (admission, sender)
     }
 
     /// Applies an allowed command other than `Create`.

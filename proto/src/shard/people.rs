@@ -1,5 +1,9 @@
 //! Applies changes of people, and their effects on rooms, sessions and tracks.
 
+mod checks;
+mod renames;
+mod roles;
+
 use imbl::OrdSet;
 
 use super::library::Catalog;
@@ -41,91 +45,6 @@ impl Shard {
     /// nothing.
     pub fn last_key_of(&self, node: u64) -> Option<PublicKey> {
         self.core.people.key(node)
-    }
-
-    /// Checks whether a request would succeed if it were applied now. Changes nothing.
-    pub fn try_out(&self, request: Request) -> Result<(), Denial> {
-        self.check_references(&request)?;
-
-        let context = Context {
-            now: self.aged(self.core.last_stamp),
-            level: self.core.level,
-            rooms: &self.core.rooms,
-            settings: &self.core.settings,
-            expires_unix: EXPIRY_UNKNOWN,
-        };
-        let mut trial = self.core.people.clone();
-        let (outcome, _effects) = trial.apply(request, context);
-        outcome
-    }
-
-    /// Checks whether a node whose wall clock reads `now_unix` should propose a request.
-    ///
-    /// Unlike `apply`, this refuses an invite after its wall-clock end, and a guest who was away
-    /// for too long. It accepts a guest for whom the leader may make space.
-    pub fn check_proposal(mut self, request: Request, now_unix: i64) -> Result<(), Denial> {
-        if self.core.people.is_for_lapsed_guest(&request.change, now_unix) {
-            // After `LoggedOut`, a client would delete its login and its downloads.
-            return Err(Denial::InviteVoid);
-        }
-
-        if let Some(invite) = request.change.used_invite()
-            && !self.is_invite_open(invite, self.core.last_stamp, now_unix)
-        {
-            // End the invite rather than refuse the request, so that the retry of a request that
-            // came in time still succeeds.
-            self.core.people.end_invite(invite, self.aged(self.core.last_stamp));
-        }
-
-        match self.try_out(request) {
-            Err(full) if full.is_for_lack_of_space() && self.core.level >= FeatureLevel::GUESTS => {
-                Ok(())
-            }
-            outcome => outcome,
-        }
-    }
-
-    /// Whether an invite can be used, by both shared time and the wall clock.
-    pub fn is_invite_open(&self, id: InviteId, now: SharedTime, now_unix: i64) -> bool {
-        let aged = self.aged(now.max(self.core.last_stamp));
-        self.core.people.invite(id).is_some_and(|invite| invite.is_open(aged))
-            && self.core.people.invite_expires_unix(id).is_none_or(|end| now_unix < end)
-    }
-
-    /// Whether an invite leads to a room, to which the person who made it may still invite.
-    pub fn is_invite_backed(&self, id: InviteId) -> bool {
-        let people = &self.core.people;
-        let purpose = people.invite(id).map(|invite| &invite.purpose);
-        let Some(Purpose::Room(code, role)) = purpose else { return false };
-        self.room(code).is_some_and(|room| people.may_maker_invite(id, room, *role))
-    }
-
-    /// Whether a command was already applied or refused, so that the log would only repeat its
-    /// reply.
-    pub fn is_settled(&self, request: &RoomCommand) -> bool {
-        matches!(self.sessions.admit(request), Admission::Repeated(_))
-    }
-
-    /// Admits a command only from the session's own person, on a device that is logged in. To
-    /// anybody else the session appears expired. Also returns the device's owner.
-    pub(super) fn admit(
-        &self,
-        request: &RoomCommand,
-        device: Option<DeviceId>,
-    ) -> (Admission, Option<&Person>) {
-        let sender = device.and_then(|device| self.core.people.of_device(device));
-        let owner = self.sessions.user(&request.session).and_then(Author::id);
-        let is_logged_out = device.is_some() && sender.is_none();
-        if owner != sender.map(|sender| sender.id) || is_logged_out {
-            return (Admission::Refused(Rejection::SessionExpired), None);
-        }
-
-        // A session stores a person's id without the name, so the current name is filled in here.
-        let admission = match (self.sessions.admit(request), sender) {
-            (Admission::New(_), Some(sender)) => Admission::New(sender.author.clone()),
-            (admission, _) => admission,
-        };
-        (admission, sender)
     }
 
     /// Applies a change to people. Idle guests that the entry names are evicted first if the change
@@ -217,20 +136,6 @@ impl Shard {
                 Some(episodes.filter_map(|item| item.track).collect())
             }
             _ => None,
-        }
-    }
-
-    /// Checks whether a request about an identity would succeed if it were applied now. Changes
-    /// nothing.
-    ///
-    /// # Errors
-    /// Among others: `NeedsInvite` for an unknown identity, `NameTaken` for linking one that
-    /// another account has, and `WrongPassword` for a locked account, or for unlinking an account
-    /// that has no password.
-    pub fn check_identity(&self, request: &IdentityRequest) -> Result<(), Denial> {
-        match self.core.people.plan_identity(request)? {
-            Some(login) => self.try_out(login),
-            None => Ok(()),
         }
     }
 
@@ -342,144 +247,6 @@ impl Shard {
             }
             _ => Ok(()),
         }
-    }
-
-    /// Renames or forgets a person everywhere, and returns the events of the rooms that mention
-    /// them.
-    fn change_name(&mut self, change: NameChange, times: Times) -> Vec<(RoomCode, Vec<Event>)> {
-        let NameChange { was, now, rooms } = change;
-        let mut codes = rooms.unwrap_or_else(|| self.rooms_mentioning(&was));
-        codes.retain(|code| self.room(code).is_some_and(|room| room.mentions(&was)));
-
-        let mut by_room = Vec::new();
-        for code in codes {
-            by_room.extend(self.change_name_in_room(&code, &was, &now, times));
-        }
-
-        self.rename_or_forget_in_features(&was, &now);
-        if now.is_forgotten() {
-            by_room.extend(self.forget_in_library_and_rooms(&was, times));
-        }
-
-        match was.id() {
-            None => self.sessions.close_all_of(&was),
-            Some(id) if now.is_forgotten() => self.core.holdings.forget(id),
-            Some(_) => {}
-        }
-        by_room
-    }
-
-    /// Renames or forgets a person in one room. If that leaves the room without its owner, a member
-    /// succeeds them.
-    fn change_name_in_room(
-        &mut self,
-        code: &RoomCode,
-        was: &Author,
-        now: &Author,
-        times: Times,
-    ) -> Vec<(RoomCode, Vec<Event>)> {
-        // Listening to a personal room is not recorded, so its idle time starts when it can expire.
-        if self.core.level >= FeatureLevel::GUESTS && self.core.is_personal(code) {
-            self.core.mark_used(code, times);
-        }
-
-        let orphaned =
-            self.room(code).filter(|room| now.is_forgotten() && room.owner() == Some(was));
-        let loses_owner = orphaned.is_some();
-        let successor = orphaned.and_then(|room| room.successor().cloned());
-
-        let cluster = Author::default();
-        let kind = EventKind::AuthorChanged { was: was.clone(), now: now.clone() };
-        let mut events = vec![self.append(code, kind, &cluster, times)];
-        if let Some(successor) = successor {
-            let event =
-                self.room_editor().give_role(code, &successor, Role::Owner, &cluster, times);
-            events.push(event);
-        }
-
-        let mut by_room = vec![(code.clone(), events)];
-        if loses_owner && self.core.has_household_rules() {
-            by_room.extend(self.close_if_abandoned(code, times));
-        }
-        by_room
-    }
-
-    /// Closes a private room that has neither an owner nor a successor. It would otherwise open to
-    /// the operators.
-    pub(super) fn close_if_abandoned(
-        &mut self,
-        code: &RoomCode,
-        times: Times,
-    ) -> Option<(RoomCode, Vec<Event>)> {
-        let room = self.room(code).filter(|room| room.settings().access == Access::Private)?;
-        let is_abandoned = room.owner().is_none() && room.successor().is_none();
-        if !is_abandoned {
-            return None;
-        }
-
-        let event = self.append(code, EventKind::Closed, &Author::default(), times);
-        Some((code.clone(), vec![event]))
-    }
-
-    /// If this node was removed, ends what `jam host --join` gave it, including its host's role as
-    /// a DJ.
-    pub(super) fn end_rights_of_node(&mut self, node: u64, times: Times, applied: &mut Applied) {
-        if !self.core.has_household_rules() || node == 0 || self.replacement(node) != Some(VACANT) {
-            return;
-        }
-
-        self.end_hosting(node);
-        let locked = self.core.people.end_rights_of(node, times.aged);
-        self.end_roles_of(&locked, times, applied);
-    }
-
-    /// Takes from locked accounts the DJ roles that their machines gave them, and ends their
-    /// invitations.
-    pub(super) fn end_roles_of(
-        &mut self,
-        locked: &[PersonId],
-        times: Times,
-        applied: &mut Applied,
-    ) {
-        for &id in locked {
-            self.features.playlists.end_invitations_of(&self.core, id);
-            let Some(Person { author, rooms, .. }) = self.core.people.get(id).cloned() else {
-                continue;
-            };
-
-            let dj_rooms = rooms.into_iter().filter(|(_, membership)| membership.role == Role::Dj);
-            for (code, _) in dj_rooms {
-                let is_still_dj = self
-                    .room(&code)
-                    .is_some_and(|room| room.member_role(&author) == Some(Role::Dj));
-                if is_still_dj {
-                    let kick = EventKind::MemberChanged {
-                        person: author.clone(),
-                        change: MemberChange::Kick,
-                    };
-                    let event = self.append(&code, kick, &Author::default(), times.without_lead());
-                    applied.events.push((code, vec![event]));
-                }
-            }
-        }
-
-        self.room_editor().settle_picks(applied, times);
-    }
-
-    /// The rooms that mention a person. It searches all queues only if the rooms that mention them
-    /// elsewhere do not account for all of their entries.
-    fn rooms_mentioning(&self, person: &Author) -> Vec<RoomCode> {
-        if let Some(id) = person.id() {
-            let named: Vec<_> =
-                self.rooms().filter(|(_, room)| room.mentions_outside_queue(person)).collect();
-            let entries: usize = named.iter().map(|(_, room)| room.added_by(person).count()).sum();
-            if entries == self.core.holdings.entries_of(id) {
-                return named.into_iter().map(|(code, _)| code.clone()).collect();
-            }
-        }
-
-        let mentioning = self.rooms().filter(|(_, room)| room.mentions(person));
-        mentioning.map(|(code, _)| code.clone()).collect()
     }
 
     /// When the level reaches [`FeatureLevel::RULES`], each room's guests become members with the
