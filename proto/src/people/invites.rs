@@ -1,5 +1,7 @@
 //! Invites: to a room, to register, to set a new password, and the claim of the first operator.
 
+use std::num::NonZeroU64;
+
 use super::change::{Actor, Purpose};
 use super::invite_table::{Invite, Key};
 use super::person::Kind;
@@ -25,8 +27,8 @@ pub(super) struct Terms {
     pub expires_unix: i64,
     /// Whether its maker had neither a login nor an admin token.
     pub by_unverified: bool,
-    /// The `--id` of the joined machine that made it, or 0 if none did.
-    pub node: u64,
+    /// The `--id` of the joined machine that made it, if one did.
+    pub node: Option<NonZeroU64>,
     /// The uses that were left when a ban ended it, or 0 if no ban did.
     pub uses_at_ban: u32,
 }

@@ -4,6 +4,8 @@
 //! Removing the machine locks the account and deletes nothing, so its playlists are still there
 //! when the machine joins again.
 
+use std::num::NonZeroU64;
+
 use super::People;
 use super::change::{Change, Purpose};
 use super::invites::Terms;
@@ -12,27 +14,52 @@ use crate::ids::{DeviceId, InviteId, PersonId};
 use crate::time::SharedTime;
 use crate::wire::v1::LinkKind;
 
-/// The `--id` of the node that founds a cluster. Only the account that recovered or restored the
-/// cluster is tied to it.
-const FOUNDER: u64 = 1;
-/// Stands for the founder of a cluster that somebody else recovers, until the new cluster starts.
-const FORMER_FOUNDER: u64 = u64::MAX;
-/// Replaces the `--id` of a machine that was removed.
-const REMOVED: u64 = 0;
-
 /// An account that is an operator because its machine has joined.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct JoinedHost {
-    /// The machine's `--id`, or [`REMOVED`].
-    pub node: u64,
+    pub machine: Machine,
     /// The password hash of a locked account.
     pub password: String,
+}
+
+/// The machine that an account is tied to. Earlier machines sort first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Machine {
+    /// Only the account that recovered or restored the cluster is tied to its founder.
+    Founder,
+    /// A machine that has joined, by its `--id`.
+    Joined(u64),
+    /// The founder of a cluster that somebody else recovers, until the new cluster starts.
+    FormerFounder,
+    /// The machine was removed, so the account is locked.
+    Removed,
+}
+
+impl Machine {
+    /// Snapshots and log entries have one number for all variants.
+    pub fn from_wire(node: u64) -> Self {
+        match node {
+            0 => Self::Removed,
+            1 => Self::Founder,
+            u64::MAX => Self::FormerFounder,
+            node => Self::Joined(node),
+        }
+    }
+
+    pub fn to_wire(self) -> u64 {
+        match self {
+            Self::Removed => 0,
+            Self::Founder => 1,
+            Self::FormerFounder => u64::MAX,
+            Self::Joined(node) => node,
+        }
+    }
 }
 
 impl JoinedHost {
     /// Whether the account's machine was removed from the cluster.
     pub fn is_removed(&self) -> bool {
-        self.node == REMOVED
+        self.machine == Machine::Removed
     }
 }
 
@@ -42,13 +69,13 @@ impl People {
     pub(crate) fn record_invite_of(&mut self, node: u64, invite: InviteId, host: Option<PersonId>) {
         // Every machine repeats the standing link, which stays with the one that made it.
         if !self.has_kind(invite, LinkKind::Standing) {
-            self.set_terms(invite, Terms { node, ..self.terms(invite) });
+            self.set_terms(invite, Terms { node: NonZeroU64::new(node), ..self.terms(invite) });
         }
 
         if let Some(id) = host
             && self.get(id).is_some_and(|person| person.kind != Kind::Guest)
         {
-            self.tie_to_machine(id, node);
+            self.tie_to_machine(id, Machine::from_wire(node));
         }
     }
 
@@ -56,23 +83,23 @@ impl People {
     /// machine, this ties their account to that machine.
     pub(crate) fn record_registration(&mut self, change: &Change) {
         let Change::Register { invite: Some(invite), device, .. } = change else { return };
-        let node = self.terms(*invite).node;
-        let is_machine_invite = node != 0
-            && self.invite(*invite).is_some_and(|invite| invite.purpose == Purpose::Operator);
+        let Some(node) = self.terms(*invite).node else { return };
+        let is_machine_invite =
+            self.invite(*invite).is_some_and(|invite| invite.purpose == Purpose::Operator);
 
         if is_machine_invite
             && let Some(person) = self.of_device(device.id)
             && person.kind == Kind::Operator
         {
-            self.tie_to_machine(person.id, node);
+            self.tie_to_machine(person.id, Machine::from_wire(node.get()));
         }
     }
 
     /// Ties an account to a machine. A locked account gets its rights back, and also its password,
     /// unless it has a new one.
-    fn tie_to_machine(&mut self, id: PersonId, node: u64) {
-        let earlier = self.joined_hosts.insert(id, JoinedHost { node, password: String::new() });
-        if let Some(JoinedHost { node: REMOVED, password }) = earlier {
+    fn tie_to_machine(&mut self, id: PersonId, machine: Machine) {
+        let earlier = self.joined_hosts.insert(id, JoinedHost { machine, password: String::new() });
+        if let Some(JoinedHost { machine: Machine::Removed, password }) = earlier {
             self.edit(id, |person| {
                 person.kind = Kind::Operator;
                 if person.password.is_empty() {
@@ -100,7 +127,8 @@ impl People {
     /// The last operator is never locked.
     pub(crate) fn end_rights_of(&mut self, node: u64, now: SharedTime) -> Vec<PersonId> {
         let mut locked = Vec::new();
-        for (id, _) in self.joined_hosts.clone().into_iter().filter(|(_, host)| host.node == node) {
+        let hosts = self.joined_hosts.clone().into_iter();
+        for (id, _) in hosts.filter(|(_, host)| host.machine == Machine::from_wire(node)) {
             self.joined_hosts.remove(&id);
             if self.operators > 1 {
                 self.lock(id);
@@ -108,7 +136,7 @@ impl People {
             }
         }
 
-        self.end_invites_of(&locked, |maker| maker == node, now);
+        self.end_invites_of(&locked, |maker| maker.get() == node, now);
         locked
     }
 
@@ -120,8 +148,12 @@ impl People {
 
     /// The accounts that are operators because of a machine, each with that machine's `--id`.
     pub fn machine_accounts(&self) -> impl Iterator<Item = (&Person, u64)> {
+        self.tied_accounts().map(|(person, machine)| (person, machine.to_wire()))
+    }
+
+    fn tied_accounts(&self) -> impl Iterator<Item = (&Person, Machine)> {
         let tied = self.joined_hosts.iter().filter(|(_, host)| !host.is_removed());
-        tied.filter_map(|(id, host)| Some((self.get(*id)?, host.node)))
+        tied.filter_map(|(id, host)| Some((self.get(*id)?, host.machine)))
     }
 
     /// Ties these accounts, and no others, to the founder. Returns whether that has changed
@@ -129,12 +161,12 @@ impl People {
     pub(crate) fn set_founders(&mut self, founders: &[PersonId]) -> bool {
         let before = self.joined_hosts.clone();
         for (id, host) in before.iter().filter(|(_, host)| !host.is_removed()) {
-            let node = match host.node {
-                _ if founders.contains(id) => FOUNDER,
-                FOUNDER => FORMER_FOUNDER,
-                node => node,
+            let machine = match host.machine {
+                _ if founders.contains(id) => Machine::Founder,
+                Machine::Founder => Machine::FormerFounder,
+                machine => machine,
             };
-            self.joined_hosts.insert(*id, JoinedHost { node, password: String::new() });
+            self.joined_hosts.insert(*id, JoinedHost { machine, password: String::new() });
         }
         self.joined_hosts != before
     }
@@ -143,8 +175,8 @@ impl People {
     /// stay, it is that of the earliest machine.
     pub(crate) fn end_rights_of_joined(&mut self, now: SharedTime) -> Vec<PersonId> {
         let mut tied: Vec<_> =
-            self.machine_accounts().map(|(person, node)| (node, person.id)).collect();
-        tied.retain(|(node, _)| *node != FOUNDER);
+            self.tied_accounts().map(|(person, machine)| (machine, person.id)).collect();
+        tied.retain(|(machine, _)| *machine != Machine::Founder);
         tied.sort_unstable();
 
         let mut locked = Vec::new();
@@ -153,11 +185,11 @@ impl People {
                 self.lock(id);
                 locked.push(id);
             } else {
-                self.tie_to_machine(id, FOUNDER);
+                self.tie_to_machine(id, Machine::Founder);
             }
         }
 
-        self.end_invites_of(&locked, |maker| maker != 0, now);
+        self.end_invites_of(&locked, |_| true, now);
         locked
     }
 
@@ -165,14 +197,14 @@ impl People {
     fn end_invites_of(
         &mut self,
         locked: &[PersonId],
-        is_gone: impl Fn(u64) -> bool,
+        is_gone: impl Fn(NonZeroU64) -> bool,
         now: SharedTime,
     ) {
         for (id, invite) in self.invites.all().clone() {
             let is_theirs = |person: &PersonId| {
                 invite.by == Some(*person) || invite.purpose == Purpose::Reset(*person)
             };
-            if is_gone(self.terms(id).node) || locked.iter().any(is_theirs) {
+            if self.terms(id).node.is_some_and(&is_gone) || locked.iter().any(is_theirs) {
                 self.end_invite(id, now);
             }
         }
@@ -190,6 +222,6 @@ impl People {
         });
 
         self.app_passwords.remove_all(id);
-        self.joined_hosts.insert(id, JoinedHost { node: REMOVED, password });
+        self.joined_hosts.insert(id, JoinedHost { machine: Machine::Removed, password });
     }
 }

@@ -1,12 +1,14 @@
 //! People in snapshots. Their app passwords are a feature of the shard, which writes and reads
 //! them.
 
+use std::num::NonZeroU64;
+
 use super::People;
 use super::change::Purpose;
 use super::identities::Identities;
 use super::invite_table::Invite;
 use super::invites::Terms;
-use super::joined_hosts::JoinedHost;
+use super::joined_hosts::{JoinedHost, Machine};
 use super::person::{Device, Kind, Membership, Name, Person};
 use crate::convert::{Malformed, instant};
 use crate::ids::{DeviceId, InviteId, PersonId, PublicKey, TokenHash, TrackId};
@@ -24,7 +26,7 @@ impl People {
             by: invite.by.map(PersonId::to_wire).unwrap_or_default(),
             expires_unix: self.terms(*id).expires_unix,
             by_unverified: self.terms(*id).by_unverified,
-            node: self.terms(*id).node,
+            node: self.terms(*id).node.map_or(0, NonZeroU64::get),
             uses_at_ban: self.terms(*id).uses_at_ban,
             label: self.invite_label(*id).cloned(),
         });
@@ -35,7 +37,7 @@ impl People {
             .map(|(id, &seen_unix)| log::GuestDate { guest: id.to_wire(), seen_unix });
         let hosts = self.joined_hosts.iter().map(|(id, host)| log::JoinedHost {
             person: id.to_wire(),
-            node: host.node,
+            node: host.machine.to_wire(),
             password: host.password.clone(),
         });
         let logged_out = self
@@ -84,6 +86,7 @@ impl People {
             };
             let id = InviteId::from_wire(&invite.id)?;
             let log::Invite { expires_unix, by_unverified, node, uses_at_ban, .. } = *invite;
+            let node = NonZeroU64::new(node);
             people.invites.insert(id, parsed);
             people.set_terms(id, Terms { expires_unix, by_unverified, node, uses_at_ban });
             if let Some(label) = &invite.label {
@@ -103,7 +106,8 @@ impl People {
         }
         for log::JoinedHost { person, node, password } in wire.joined_hosts.iter().cloned() {
             let person = PersonId::from_wire(&person)?;
-            people.joined_hosts.insert(person, JoinedHost { node, password });
+            let machine = Machine::from_wire(node);
+            people.joined_hosts.insert(person, JoinedHost { machine, password });
         }
 
         people.identities = Identities::from_wire(&wire.identities)?;

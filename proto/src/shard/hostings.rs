@@ -11,9 +11,6 @@ use crate::limits;
 use crate::people::{Kind, People, Person};
 use crate::wire::log::v1 as log;
 
-/// Stands for a machine of the cluster that this one was restored or recovered from.
-pub(super) const NO_MACHINE: u64 = 0;
-
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Hostings {
     by_person: OrdMap<PersonId, Hosting>,
@@ -23,8 +20,9 @@ pub(super) struct Hostings {
 /// The machine on which a person last ran `jam host`.
 #[derive(Clone, Debug, PartialEq)]
 struct Hosting {
-    /// Its node id, or [`NO_MACHINE`].
-    node: u64,
+    /// Its node id. `None` if another account has that machine now, or if it is a machine of the
+    /// cluster that this one was restored or recovered from.
+    node: Option<u64>,
     /// Its own login.
     device: DeviceId,
     room: RoomCode,
@@ -33,14 +31,15 @@ struct Hosting {
 impl Hosting {
     fn from_wire(wire: &log::Hosting) -> Result<Self, Malformed> {
         let device = DeviceId::from_wire(&wire.device)?;
-        Ok(Self { node: wire.node, device, room: RoomCode::parse(&wire.room)? })
+        let node = (wire.node != 0).then_some(wire.node);
+        Ok(Self { node, device, room: RoomCode::parse(&wire.room)? })
     }
 }
 
 impl Hostings {
     pub fn to_wire(&self) -> Vec<log::Hosting> {
         let to_wire = |(person, hosting): (&PersonId, &Hosting)| log::Hosting {
-            node: hosting.node,
+            node: hosting.node.unwrap_or_default(),
             person: person.to_wire(),
             device: hosting.device.to_wire(),
             room: hosting.room.to_string(),
@@ -71,6 +70,13 @@ impl Hostings {
                 self.by_person.remove(person);
                 self.host.take_if(|host| host == person);
             }
+        }
+    }
+
+    /// Unties all accounts from their machines, which a new cluster does not have.
+    pub fn forget_machines(&mut self) {
+        for (person, hosting) in self.by_person.clone() {
+            self.by_person.insert(person, Hosting { node: None, ..hosting });
         }
     }
 }
@@ -104,8 +110,8 @@ impl Shard {
 
         // A machine has one account.
         for (other, earlier) in self.hostings.by_person.clone() {
-            if earlier.node == wire.node {
-                self.hostings.by_person.insert(other, Hosting { node: NO_MACHINE, ..earlier });
+            if earlier.node == hosting.node {
+                self.hostings.by_person.insert(other, Hosting { node: None, ..earlier });
             }
         }
         self.hostings.by_person.insert(id, hosting);
@@ -127,7 +133,7 @@ impl Shard {
     /// host's rights never came from a machine.
     pub(super) fn end_hosting(&mut self, node: u64) {
         for (person, hosting) in self.hostings.by_person.clone() {
-            if hosting.node != node {
+            if hosting.node != Some(node) {
                 continue;
             }
 
@@ -167,7 +173,6 @@ impl Shard {
 
     /// The node id of the machine on which a person runs `jam host`, while that is a member.
     pub fn machine_of(&self, person: PersonId) -> Option<u64> {
-        let node = self.hostings.by_person.get(&person)?.node;
-        (node != NO_MACHINE && !self.is_removed(node)).then_some(node)
+        self.hostings.by_person.get(&person)?.node.filter(|node| !self.is_removed(*node))
     }
 }

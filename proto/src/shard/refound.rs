@@ -47,6 +47,7 @@ impl Shard {
             self.forget_guests();
         }
         self.lock_machine_accounts();
+        self.hostings.forget_machines();
 
         let mut wire = self.to_wire();
         wire.sessions.clear();
@@ -54,9 +55,6 @@ impl Shard {
         wire.next_node = 0;
         wire.machines.clear();
         wire.machine_keys.clear();
-        for hosting in &mut wire.hostings {
-            hosting.node = super::hostings::NO_MACHINE;
-        }
 
         // Raft terms restart, and a leader would mistake an old epoch with its term number for its
         // own.
