@@ -23,8 +23,7 @@ pub enum Command {
         track: TrackId,
         /// Inserts it right after the current song instead of at the end.
         next: bool,
-        /// The song's title in this queue. If it is empty, the track's title is used. Needs
-        /// [`crate::level::FeatureLevel::NAMED`].
+        /// The song's title in this queue. If it is empty, the track's title is used.
         title: String,
     },
     /// Removes an entry. If it is the current one, the next one starts.
@@ -49,8 +48,7 @@ pub enum Command {
     },
     /// Stops the clock, whichever song is playing by then.
     Pause {
-        /// The entry that the user heard or saw. Below [`crate::level::FeatureLevel::HEARD`] it
-        /// must still be current.
+        /// The entry that the user heard or saw.
         entry: Option<EntryId>,
     },
     /// Moves to a position in the current song.

@@ -1,7 +1,5 @@
 //! The properties of each command, in one table. A new command does not compile without its row.
 
-use crate::level::FeatureLevel;
-use crate::rules::Setting;
 use crate::wire::v1::{self as wire, command::Kind};
 
 /// What nodes, clients and tools need to know about a command without applying it.
@@ -12,8 +10,6 @@ pub struct CommandInfo {
     pub name: &'static str,
     /// Its name as the subject of a sentence: "… has no known outcome".
     pub phrase: &'static str,
-    /// The lowest feature level that can apply it.
-    pub level: FeatureLevel,
     /// How its work grows, for rate limits.
     pub cost: Cost,
     /// Whether it can change the sound, so that listeners need lead time.
@@ -35,41 +31,30 @@ impl CommandInfo {
     #[deny(clippy::wildcard_enum_match_arm, clippy::match_wildcard_for_single_variants)]
     pub fn of(kind: &Kind) -> Self {
         use Cost::{Fixed, PerEntry};
-        use FeatureLevel as L;
 
-        let (name, phrase, level, cost, is_audible) = match kind {
-            Kind::Create(_) => ("create", "creating the room", L::FIRST, Fixed, true),
-            Kind::Enqueue(wire::Enqueue { track: _, next: _, title, album_gain }) => {
-                let level = match album_gain {
-                    Some(_) => L::MASTERED,
-                    None if title.is_empty() => L::FIRST,
-                    None => L::NAMED,
-                };
-                ("enqueue", "queueing the song", level, Fixed, true)
-            }
-            Kind::Remove(_) => ("remove", "removing the entry", L::FIRST, Fixed, true),
-            Kind::Move(_) => ("move", "moving the entry", L::FIRST, Fixed, true),
-            Kind::Clear(_) => ("clear", "clearing the queue", L::FIRST, Fixed, true),
-            Kind::Play(_) => ("play", "play", L::FIRST, Fixed, true),
-            Kind::Pause(_) => ("pause", "pause", L::FIRST, Fixed, true),
-            Kind::Seek(_) => ("seek", "seek", L::FIRST, Fixed, true),
-            Kind::Skip(_) => ("skip", "skip", L::FIRST, Fixed, true),
-            Kind::Back(_) => ("back", "back", L::FIRST, Fixed, true),
-            Kind::Rename(_) => ("rename", "renaming the room", L::FIRST, Fixed, false),
-            Kind::Jump(_) => ("jump", "playing the entry", L::ORDERED, Fixed, true),
-            Kind::Shuffle(_) => ("shuffle", "shuffling the queue", L::ORDERED, PerEntry, true),
-            Kind::Repeat(_) => ("repeat", "setting the repeat mode", L::ORDERED, PerEntry, true),
-            Kind::Vote(_) => ("vote", "the vote", L::RULES, Fixed, true),
-            Kind::Note(_) => ("note", "writing the note", L::RULES, Fixed, false),
-            Kind::Configure(setting) => {
-                let level = Setting::level_of(&setting.name);
-                ("configure", "changing the setting", level, Fixed, true)
-            }
-            Kind::Member(_) => ("change member", "changing the member", L::RULES, Fixed, false),
-            Kind::Close(_) => ("close", "closing the room", L::RULES, Fixed, true),
+        let (name, phrase, cost, is_audible) = match kind {
+            Kind::Create(_) => ("create", "creating the room", Fixed, true),
+            Kind::Enqueue(_) => ("enqueue", "queueing the song", Fixed, true),
+            Kind::Remove(_) => ("remove", "removing the entry", Fixed, true),
+            Kind::Move(_) => ("move", "moving the entry", Fixed, true),
+            Kind::Clear(_) => ("clear", "clearing the queue", Fixed, true),
+            Kind::Play(_) => ("play", "play", Fixed, true),
+            Kind::Pause(_) => ("pause", "pause", Fixed, true),
+            Kind::Seek(_) => ("seek", "seek", Fixed, true),
+            Kind::Skip(_) => ("skip", "skip", Fixed, true),
+            Kind::Back(_) => ("back", "back", Fixed, true),
+            Kind::Rename(_) => ("rename", "renaming the room", Fixed, false),
+            Kind::Jump(_) => ("jump", "playing the entry", Fixed, true),
+            Kind::Shuffle(_) => ("shuffle", "shuffling the queue", PerEntry, true),
+            Kind::Repeat(_) => ("repeat", "setting the repeat mode", PerEntry, true),
+            Kind::Vote(_) => ("vote", "the vote", Fixed, true),
+            Kind::Note(_) => ("note", "writing the note", Fixed, false),
+            Kind::Configure(_) => ("configure", "changing the setting", Fixed, true),
+            Kind::Member(_) => ("change member", "changing the member", Fixed, false),
+            Kind::Close(_) => ("close", "closing the room", Fixed, true),
         };
 
-        Self { name, phrase, level, cost, is_audible }
+        Self { name, phrase, cost, is_audible }
     }
 
     /// The properties of the command in a message, or `None` if the message has no command.

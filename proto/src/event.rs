@@ -6,7 +6,6 @@ use std::sync::Arc;
 use crate::author::Author;
 use crate::fade::Fade;
 use crate::ids::{EntryId, Revision, RoomCode, TrackId};
-use crate::level::FeatureLevel;
 use crate::live_sound::{Change, Live};
 use crate::loudness::Gain;
 use crate::rules::{MemberChange, Setting};
@@ -310,24 +309,4 @@ pub struct Replacement {
     pub frames: u64,
     /// Its sample rate.
     pub sample_rate: u32,
-}
-
-impl EventKind {
-    /// The feature level that a watcher must declare in order to receive this event. Watchers below
-    /// [`FeatureLevel::LISTS`] declare none.
-    pub fn watcher_level(&self) -> FeatureLevel {
-        match self {
-            Self::OrderChanged | Self::VoteWithdrawn { .. } => FeatureLevel::LISTS,
-            Self::Retagged { .. } => FeatureLevel::CONTROLS,
-            Self::LiveChanged { .. } => FeatureLevel::LIVE,
-            Self::FadePlanned { .. } | Self::Configured(Setting::Crossfade(_)) => {
-                FeatureLevel::CROSSFADE
-            }
-            Self::Configured(Setting::Admit(_) | Setting::GuestsUpload(_)) => {
-                FeatureLevel::ADMISSION
-            }
-            Self::TrackReplaced(_) | Self::CutShort { .. } => FeatureLevel::PROVISIONAL,
-            _ => FeatureLevel::FIRST,
-        }
-    }
 }

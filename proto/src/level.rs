@@ -7,8 +7,8 @@
 //!
 //! The cluster's level is part of the replicated state. It begins at [`FeatureLevel::FIRST`], and a
 //! log entry raises it once every member runs a build that knows the new level. It never falls.
-//! Every build applies the earlier entries by the old rules, so any change to a rule of `apply`
-//! must be guarded by `level >= FeatureLevel::…`.
+//! Every build applies the earlier entries by the old rules, so a rule of `apply` that changes
+//! needs a new level, and its old form moves to a replay module: see `replay.rs`.
 
 pub use crate::feature_level::FeatureLevel;
 pub use crate::shard::levels::needed;

@@ -110,6 +110,7 @@ pub mod playlists;
 pub mod plays;
 pub mod quality;
 pub mod rate;
+mod replay;
 pub mod room;
 pub mod rules;
 pub mod settings;

@@ -64,10 +64,10 @@ pub struct Order {
     /// Whether this is a clone that is kept to undo the start of a list.
     pub(crate) is_replaced: bool,
     /// The room's revision before a clear or the start of a list. Set only in the clone that is
-    /// kept to undo that edit, from feature level 16 on.
+    /// kept to undo that edit.
     pub(crate) kept_at: u64,
-    /// Whether it follows the rules of feature level 16. An order adopts them with its next change
-    /// after the upgrade, so that its queue stays in step.
+    /// Whether votes order a person's own songs, and *Previous* reaches before the list. A stored
+    /// order may lack this until its next change, so that its queue stays in step.
     pub(crate) has_controls: bool,
 }
 

@@ -21,6 +21,7 @@ mod logged_out_guests;
 mod namesakes;
 mod operators;
 mod person;
+mod replay;
 pub mod rights;
 pub mod secrets;
 mod wire;
@@ -32,7 +33,6 @@ use imbl::{OrdMap, OrdSet};
 use crate::author::Author;
 pub use crate::denial::Denial;
 use crate::ids::{DeviceId, InviteId, PersonId, PublicKey, RoomCode, TrackId};
-use crate::level::FeatureLevel;
 use crate::limits;
 use crate::room::Room;
 pub use crate::rules::Role;
@@ -47,6 +47,7 @@ pub use identities::{Identity, IdentityRequest};
 pub use invite_table::Invite;
 pub(crate) use joining::may_invite;
 pub use person::{Device, Kind, Membership, Name, Person};
+pub(crate) use replay::Rules;
 
 /// All people of a cluster. Clones share all data.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -102,16 +103,12 @@ pub(crate) struct Effects {
     pub reset: Option<PersonId>,
 }
 
-/// The rooms, whose rules decide about invites. It is `None` below
-/// [`FeatureLevel::RULES`](crate::level::FeatureLevel::RULES).
-pub(crate) type RuledRooms<'a> = Option<&'a OrdMap<RoomCode, Arc<Room>>>;
-
 /// The circumstances under which a request is applied.
 #[derive(Clone, Copy)]
 pub(crate) struct Context<'a> {
     /// The instant by which things expire.
     pub now: SharedTime,
-    pub level: FeatureLevel,
+    pub rules: &'static Rules,
     pub settings: &'a Settings,
     pub rooms: &'a OrdMap<RoomCode, Arc<Room>>,
     /// The wall-clock end of an invite that the request makes, or 0 if it is not known.
@@ -119,12 +116,12 @@ pub(crate) struct Context<'a> {
 }
 
 /// One request while it is applied.
-struct Applying<'a> {
+pub(crate) struct Applying<'a> {
     state: &'a mut People,
     actor: Actor,
     now: SharedTime,
-    rooms: RuledRooms<'a>,
-    level: FeatureLevel,
+    rooms: &'a OrdMap<RoomCode, Arc<Room>>,
+    rules: &'static Rules,
     settings: &'a Settings,
     expires_unix: i64,
     effects: Effects,
@@ -196,14 +193,14 @@ impl People {
     pub(crate) fn apply(
         &mut self,
         request: Request,
-        Context { now, level, settings, rooms, expires_unix }: Context<'_>,
+        Context { now, rules, settings, rooms, expires_unix }: Context<'_>,
     ) -> (Result<(), Denial>, Effects) {
         let mut applying = Applying {
             state: self,
             actor: request.actor,
             now,
-            rooms: (level >= FeatureLevel::RULES).then_some(rooms),
-            level,
+            rooms,
+            rules,
             settings,
             expires_unix,
             effects: Effects::default(),
@@ -319,7 +316,7 @@ impl Applying<'_> {
             Change::LogIn { person, password, device } => self.log_in(person, &password, device),
             Change::Recover { invite, password, device } => self.recover(invite, password, device),
             Change::Refresh { device, old, next } => self.refresh(device, old, next),
-            Change::Accept(invite) => self.accept(invite),
+            Change::Accept(invite) => self.rules.accept(self, invite),
             Change::EndDevice(device) => self.log_out(Some(device)),
             Change::EndAllDevices => self.log_out(None),
             Change::SetPassword(password) => self.set_password(password),

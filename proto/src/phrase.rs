@@ -76,9 +76,9 @@ impl Phrase {
         self.encode_to_vec()
     }
 
-    /// The form that the log and the state hold at a feature level. It is empty if they hold none.
-    pub fn to_stored(&self, level: FeatureLevel) -> Vec<u8> {
-        let is_stored = level >= FeatureLevel::PHRASES && self.encoded_len() <= STORED_BYTES_MAX;
+    /// The form that the log and the state hold. It is empty if the phrase is too long.
+    pub fn to_stored(&self, _: FeatureLevel) -> Vec<u8> {
+        let is_stored = self.encoded_len() <= STORED_BYTES_MAX;
         if is_stored { self.to_wire() } else { Vec::new() }
     }
 

@@ -7,8 +7,7 @@
 
 use crate::limits::PLACE_MAX;
 
-/// Raft ids from here on end in the node id. Lower ones were assigned before
-/// [`crate::level::FeatureLevel::PLACED`], consecutively from 100 on.
+/// Raft ids from here on end in the node id. An old cluster may have lower ones, from 100 on.
 const ENCODED_IDS_MIN: u64 = 10_000;
 /// Raft ids come in blocks of this size, with one id for each node id.
 const BLOCK_SIZE: u64 = PLACE_MAX + 1;

@@ -26,7 +26,6 @@ pub use self::playlist::Playlist;
 pub use self::ratings::ORIGINS_MAX;
 pub use self::ratings::{IMPORT_BATCH_MAX, Imported, RATINGS_MAX, Ratings, STARS_MAX, Subject};
 use self::trash::Trash;
-use crate::author::Author;
 pub use crate::author::User;
 use crate::library::{Group, ItemId, Library, PlaylistId};
 use crate::wire::log::v1::{EditRun, StoredInbox};

@@ -15,7 +15,6 @@ mod features;
 mod gains;
 mod hooks;
 mod hostings;
-mod level_rules;
 pub(crate) mod levels;
 mod library;
 mod lifetimes;
@@ -29,6 +28,7 @@ mod people;
 mod queries;
 mod quotas;
 mod refound;
+mod replay;
 mod rights;
 mod rooms;
 mod sessions;
@@ -102,6 +102,8 @@ pub struct Shard {
 pub struct Core {
     /// The feature level in force.
     level: FeatureLevel,
+    /// The rules of that level.
+    rules: &'static Rules,
     settings: Settings,
     last_stamp: SharedTime,
     /// The sum of the jumps of stamps at the start of epochs that do not count towards expiry: see
@@ -123,6 +125,21 @@ pub struct Core {
     lost: OrdSet<TrackId>,
 }
 
+/// The rules of `apply` that differ between feature levels: see [`crate::replay`].
+struct Rules {
+    accounts: crate::people::Rules,
+    evenings: replay::evenings::Rules,
+    library: replay::library::Rules,
+    playback: replay::playback::Rules,
+    orders: replay::orders::Rules,
+    people: replay::people::Rules,
+    playlists: replay::playlists::Rules,
+    rooms: replay::rooms::Rules,
+    schedules: replay::schedules::Rules,
+    speakers: replay::speakers::Rules,
+    storage: replay::storage::Rules,
+}
+
 /// What one log entry did.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Applied {
@@ -141,8 +158,8 @@ pub struct Applied {
 pub enum Outcome {
     /// The session is open.
     SessionOpened {
-        /// Whether it was already open, and so remembers its last command. `None` below
-        /// [`FeatureLevel::GUARDED`], which did not report this.
+        /// Whether it was already open, and so remembers its last command. `None` if the rules in
+        /// force do not report this.
         existed: Option<bool>,
     },
     /// The session was not opened, because this many are open, which is the limit, and none of them
@@ -200,7 +217,7 @@ impl Shard {
         };
         match &entry.op {
             Some(Op::RemoveNode(remove)) => {
-                self.end_rights_of_node(remove.place, times, &mut applied);
+                self.core.rules.people.end_rights_of_node(self, remove.place, times, &mut applied);
             }
             Some(Op::People(_)) => self.hostings.forget_deleted(&self.core.people),
             _ => {}
@@ -267,30 +284,17 @@ impl Shard {
         }
     }
 
-    /// Raises the feature level unless it is held, and migrates the state for each level that this
+    /// Raises the feature level unless it is held, and converts the state for each level that this
     /// reaches.
     fn raise_level(&mut self, raise: &log::RaiseLevel, times: Times) -> Applied {
-        let had_rules = self.core.has_rules();
-        let had_household_rules = self.core.has_household_rules();
-        let had_mastered_rules = self.core.level >= FeatureLevel::MASTERED;
-
+        let before = self.core.level;
         if !self.is_level_held {
-            self.core.level = self.core.level.max(FeatureLevel(raise.level));
+            self.core.level = before.max(FeatureLevel(raise.level));
+            self.core.rules = Rules::at(self.core.level);
         }
-        let mut applied = Applied::only(Outcome::Level(self.core.level));
 
-        if self.core.has_rules() && !had_rules {
-            for code in self.core.rooms.keys() {
-                self.core.lifetimes.mark_used(code, times.aged);
-            }
-            applied.events = self.make_guests_members(times);
-        }
-        if self.core.has_household_rules() && !had_household_rules {
-            self.begin_household_rules(times, &mut applied);
-        }
-        if self.core.level >= FeatureLevel::MASTERED && !had_mastered_rules {
-            applied.gone.extend(self.drop_mp3_renditions());
-        }
+        let mut applied = Applied::only(Outcome::Level(self.core.level));
+        self.convert_from(before, times, &mut applied);
         applied
     }
 
@@ -302,7 +306,7 @@ impl Shard {
         term: u64,
         times: Times,
     ) -> Result<Applied, Malformed> {
-        if !self.accepts_epoch(epoch, term) {
+        if !self.core.rules.storage.accepts_epoch(self, epoch, term) {
             return Err(Malformed::Contradiction("a clock epoch that does not follow"));
         }
 
@@ -347,11 +351,7 @@ impl Shard {
 
     /// Whether a room is paused when nobody listens.
     pub fn needs_listeners(&self, room: &Room) -> bool {
-        if self.core.level >= FeatureLevel::ALARMS {
-            room.is_sounding()
-        } else {
-            room.needs_listeners()
-        }
+        self.core.rules.rooms.needs_listeners(room)
     }
 
     /// Where the client of an open session came from, if that is known.

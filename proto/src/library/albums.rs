@@ -74,7 +74,7 @@ pub(super) fn first_part(left: Group, old: &ItemDetails, new: &ItemDetails) -> O
         }
     }
 
-    // This rule applies from feature level 12 on, when details begin to have a grouping.
+    // This rule applies only to details that have a grouping.
     new.grouping.as_ref()?;
 
     let whole = credits(old, left.kind).into_iter().find(|credit| credit.key == left.key)?;

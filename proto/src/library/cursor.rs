@@ -1,5 +1,5 @@
-//! Cursors, with which a room at feature level 11 plays more songs than it has queued. From level
-//! 12 on, cursors become an [order](crate::order).
+//! Cursors, with which a room plays more songs than it has queued. Only stored rooms have them,
+//! until they become an [order](crate::order).
 //!
 //! A cursor remembers which members it has taken, not a position. So songs may be added, reordered
 //! or offline for a while, and each is still queued once.

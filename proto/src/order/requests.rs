@@ -235,7 +235,7 @@ impl Order {
 
     /// Keeps the turns of a person who is about to be forgotten, so that no request changes its
     /// position.
-    pub(super) fn appoint_stand_in(&mut self, person: &Author) {
+    pub(crate) fn appoint_stand_in(&mut self, person: &Author) {
         let Some(first) = self.requests.iter().find(|row| row.by == *person) else { return };
         let stand_in = Author::stand_in(first.id);
 

@@ -69,15 +69,13 @@ impl Orders {
         }
     }
 
-    /// Gives a person their new name in all orders. If the person is forgotten and `keeps_songs` is
-    /// false, only their songs that have a queue entry stay.
-    pub fn rename(&mut self, was: &Author, now: &Author, keeps_songs: bool) {
+    /// Gives a person their new name in all orders. If the person is forgotten, `forget` first
+    /// settles their songs.
+    pub fn rename(&mut self, was: &Author, now: &Author, forget: impl Fn(&mut Order)) {
         for (code, order) in self.clone().iter().filter(|(_, order)| order.mentions(was)) {
             let mut order = order.clone();
-            if now.is_forgotten() && keeps_songs {
-                order.appoint_stand_in(was);
-            } else if now.is_forgotten() {
-                order.stop(|row| row.by == *was);
+            if now.is_forgotten() {
+                forget(&mut order);
             }
 
             order.rename(was, now);

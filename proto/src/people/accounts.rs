@@ -6,7 +6,6 @@ use super::{Applying, NameChange};
 use crate::author::{Author, FORGOTTEN_NAME};
 use crate::denial::Denial;
 use crate::ids::{InviteId, PersonId};
-use crate::level::FeatureLevel;
 use crate::settings::Cap;
 
 impl Applying<'_> {
@@ -64,9 +63,9 @@ impl Applying<'_> {
         };
         self.expect_within(Cap::Guests, self.state.guests + 1)?;
 
-        let name = self.distinct_name(name, id, std::slice::from_ref(&room));
+        let name = self.rules.distinct_name(self, name, id, std::slice::from_ref(&room));
         let mut guest = Person::new(id, name, Kind::Guest, String::new());
-        let joined = self.validate_joining(&guest, invite, &room, role)?;
+        let joined = self.rules.validate_joining(self, &guest, invite, &room, role)?;
         guest.rooms.insert(room, Membership { role, invite });
 
         self.add(guest, Some(invite), device)?;
@@ -112,9 +111,7 @@ impl Applying<'_> {
     ) -> Result<(), Denial> {
         let has_password =
             |person: &Person| person.kind != Kind::Guest && person.password == password;
-        if !self.state.get(id).is_some_and(has_password)
-            || (password.is_empty() && self.level < FeatureLevel::HOUSEHOLD)
-        {
+        if !self.state.get(id).is_some_and(has_password) {
             return Err(Denial::WrongPassword);
         }
 
@@ -158,7 +155,7 @@ impl Applying<'_> {
         let caller = self.caller()?;
         let id = caller.id;
         if caller.kind == Kind::Guest {
-            let name = self.distinct_name(name, id, &caller.room_codes());
+            let name = self.rules.distinct_name(self, name, id, &caller.room_codes());
             return self.set_name(id, name);
         }
 
@@ -189,7 +186,7 @@ impl Applying<'_> {
         }
 
         let Some(person) = self.state.get(id) else { return Ok(()) };
-        if person.kind == Kind::Operator && self.is_last_operator(id) {
+        if person.kind == Kind::Operator && self.rules.is_last_operator(self, id) {
             return Err(Denial::LastOperator);
         }
 

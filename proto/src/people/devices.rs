@@ -6,10 +6,10 @@
 
 use super::Applying;
 use super::change::{Change, NewDevice};
+use super::person::Person;
 use super::person::{Device, Kind};
 use crate::denial::Denial;
 use crate::ids::{DeviceId, PersonId, TokenHash};
-use crate::level::FeatureLevel;
 use crate::limits;
 use crate::time::{Flicks, SharedTime};
 
@@ -26,13 +26,7 @@ impl Applying<'_> {
         let new = change.new_device()?;
         let owner = self.state.of_device(new.id)?;
 
-        // A guest registers with the current token of their device, and retries with the same
-        // token. If they are still a guest, this is the first attempt.
-        if self.level >= FeatureLevel::GUESTS
-            && let Change::Register { name, .. } = change
-            && owner.devices.get(&new.id)?.refresh.last() == Some(&new.refresh)
-            && (owner.kind == Kind::Guest || owner.name == *name)
-        {
+        if self.rules.is_guest_registration(owner, change) {
             return if owner.kind == Kind::Guest { None } else { Some(Ok(())) };
         }
 
@@ -143,4 +137,12 @@ impl Applying<'_> {
             None => {}
         }
     }
+}
+
+/// A guest registers with the current token of their device, and retries with the same token. If
+/// the device's `owner` is still a guest, this is the first attempt.
+pub(super) fn is_guest_registration(owner: &Person, change: &Change) -> bool {
+    let Change::Register { name, device, .. } = change else { return false };
+    let token = owner.devices.get(&device.id).and_then(|own| own.refresh.last());
+    token == Some(&device.refresh) && (owner.kind == Kind::Guest || owner.name == *name)
 }

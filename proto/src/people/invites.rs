@@ -8,7 +8,6 @@ use super::person::Kind;
 use super::{Applying, People};
 use crate::denial::Denial;
 use crate::ids::{InviteId, PersonId, RoomCode};
-use crate::level::FeatureLevel;
 use crate::limits;
 use crate::settings::Cap;
 use crate::time::{Flicks, SharedTime};
@@ -20,7 +19,7 @@ const ENDED_KEPT_SECS: i64 = 3600;
 /// the new link for the rest of its day.
 const BANNED_KEPT_SECS: i64 = 24 * 3600;
 
-/// Additional data about an invite that was made from [`FeatureLevel::GUESTS`] on.
+/// Additional data about an invite.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Terms {
     /// Its end by the wall clock, or 0 if that is not known. `apply` only stores it.
@@ -126,15 +125,17 @@ impl Applying<'_> {
 
         let invite = Invite { purpose, uses_left: uses, expires: self.now + lifetime, by };
         self.state.invites.insert(id, invite);
-        if self.level >= FeatureLevel::GUESTS {
-            let terms = Terms {
-                expires_unix: self.expires_unix,
-                by_unverified: self.actor == Actor::Anonymous,
-                ..Terms::default()
-            };
-            self.state.set_terms(id, terms);
-        }
+        self.rules.record_terms(self, id);
         Ok(())
+    }
+
+    pub(super) fn record_terms(&mut self, id: InviteId) {
+        let terms = Terms {
+            expires_unix: self.expires_unix,
+            by_unverified: self.actor == Actor::Anonymous,
+            ..Terms::default()
+        };
+        self.state.set_terms(id, terms);
     }
 
     /// Removes every way into an account, so that anybody who had taken it over is locked out.
@@ -153,13 +154,11 @@ impl Applying<'_> {
     /// Checks that the caller may create an invite with this purpose.
     fn expect_may_invite(&self, purpose: &Purpose) -> Result<(), Denial> {
         match purpose {
-            Purpose::Room(code, role) if self.rooms.is_some() => {
-                self.expect_may_invite_to(code, *role)
-            }
+            Purpose::Room(code, role) => self.rules.expect_may_invite_to(self, code, *role),
             _ if self.caller().is_ok_and(|caller| caller.kind == Kind::Guest) => {
                 Err(Denial::NeedsAccount)
             }
-            Purpose::Room(..) | Purpose::Account => Ok(()),
+            Purpose::Account => Ok(()),
             Purpose::Operator => self.expect_operator(),
             // Resetting one's own account would let a stolen token set a password without the old
             // one.
@@ -190,7 +189,7 @@ impl Applying<'_> {
             {
                 continue;
             }
-            if self.level >= FeatureLevel::WALLS && self.state.marks_wall(id) {
+            if self.rules.marks_wall(self.state, id) {
                 continue;
             }
 

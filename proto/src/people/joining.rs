@@ -46,10 +46,6 @@ impl Applying<'_> {
         let is_guest = caller.kind == Kind::Guest;
         let is_member_of = |code: &RoomCode| self.given_role(caller, code).is_some();
 
-        // Before rooms have rules, an account may enter every room.
-        if self.rooms.is_none() && !is_guest {
-            return Ok(());
-        }
         // Everybody may follow the link that they came by again.
         if caller
             .rooms
@@ -91,7 +87,7 @@ impl Applying<'_> {
     }
 
     /// Checks that a room's rules admit a person who has an open invite, and returns the membership
-    /// that they get. Returns `None` if the room does not exist, or if rooms have no rules yet.
+    /// that they get. Returns `None` if the room does not exist.
     pub(super) fn validate_joining(
         &self,
         person: &Person,
@@ -115,17 +111,13 @@ impl Applying<'_> {
         Ok(Some(NewMember { code: code.clone(), person: person.author.clone(), role }))
     }
 
-    /// A person's role as a member of a room. Before rooms have rules, it is the role of their
-    /// invite.
+    /// A person's role as a member of a room.
     fn given_role(&self, person: &Person, code: &RoomCode) -> Option<Role> {
-        match self.rooms {
-            Some(rooms) => rooms.get(code)?.member_role(&person.author),
-            None => Some(person.rooms.get(code)?.role),
-        }
+        self.room(code)?.member_role(&person.author)
     }
 
     pub(super) fn room(&self, code: &RoomCode) -> Option<&Room> {
-        self.rooms?.get(code).map(AsRef::as_ref)
+        self.rooms.get(code).map(AsRef::as_ref)
     }
 }
 

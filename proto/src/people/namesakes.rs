@@ -9,7 +9,6 @@ use super::Applying;
 use super::person::{Kind, Name, Person};
 use crate::denial::Denial;
 use crate::ids::{PersonId, RoomCode};
-use crate::level::FeatureLevel;
 use crate::limits::{DERIVED_TEXT_BYTES_MAX, USER_NAME_BYTES_MAX};
 
 /// Enough for a space and a number above any limit on people.
@@ -19,10 +18,6 @@ impl Applying<'_> {
     /// The name that a guest gets when they ask for `name`. It differs from that of every account,
     /// and from those of the members and the banned people of `rooms`.
     pub(super) fn distinct_name(&self, name: Name, guest: PersonId, rooms: &[RoomCode]) -> Name {
-        if self.level < FeatureLevel::PARTY {
-            return name;
-        }
-
         let stem = name.shortened_for_number();
         let mut taken = BTreeSet::new();
         for other in self.people_in(rooms).filter(|other| other.id != guest) {
@@ -46,7 +41,7 @@ impl Applying<'_> {
             return Ok(());
         };
 
-        let name = self.distinct_name(guest.name.clone(), id, &guest.room_codes());
+        let name = self.rules.distinct_name(self, guest.name.clone(), id, &guest.room_codes());
         if name == guest.name {
             return Ok(());
         }
@@ -55,7 +50,7 @@ impl Applying<'_> {
 
     /// Numbers the guests who have the name that an account has just taken.
     pub(super) fn number_namesakes_of(&mut self, account: &Name) -> Result<(), Denial> {
-        if self.level < FeatureLevel::PARTY || self.state.guests == 0 {
+        if self.state.guests == 0 {
             return Ok(());
         }
 

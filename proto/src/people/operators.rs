@@ -8,7 +8,6 @@ use super::change::Purpose;
 use super::person::{Kind, Person};
 use crate::denial::Denial;
 use crate::ids::PersonId;
-use crate::level::FeatureLevel;
 
 impl Applying<'_> {
     pub(super) fn promote(&mut self, id: PersonId) -> Result<(), Denial> {
@@ -35,7 +34,7 @@ impl Applying<'_> {
         if self.kind_of_account(id)? == Kind::Account {
             return Ok(());
         }
-        if self.is_last_operator(id) {
+        if self.rules.is_last_operator(self, id) {
             return Err(Denial::LastOperator);
         }
         // The machine's admin token would still give its host every right.
@@ -54,10 +53,6 @@ impl Applying<'_> {
     /// Whether no other operator could take over from this one. An account that was reset has no
     /// way to log in until its link is used, and that link may end with its maker's rights.
     pub(super) fn is_last_operator(&self, id: PersonId) -> bool {
-        if self.level < FeatureLevel::SUCCESSORS {
-            return self.state.operators == 1;
-        }
-
         let can_log_in = |person: &Person| {
             !person.password.is_empty()
                 || !person.devices.is_empty()

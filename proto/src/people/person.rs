@@ -69,9 +69,7 @@ pub struct Device {
 /// How a person came into a room.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Membership {
-    /// The role that the invite gave. From
-    /// [`FeatureLevel::RULES`](crate::level::FeatureLevel::RULES) on, the role that the room stores
-    /// overrides it.
+    /// The role that the invite gave. The role that the room stores overrides it.
     pub role: Role,
     /// The invite that the person followed.
     pub invite: InviteId,

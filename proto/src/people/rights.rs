@@ -3,7 +3,6 @@
 
 use super::People;
 use super::person::{Kind, Person};
-use crate::command::Command;
 use crate::denial::Denial;
 use crate::ids::{DeviceId, PersonId};
 use crate::room::Room;
@@ -107,24 +106,5 @@ impl Person {
             Kind::Guest => role.and(as_member.ok_or(Denial::NotInvited)),
             Kind::Account | Kind::Operator => role,
         }
-    }
-
-    /// Whether the person may send a command to a room, by the rule below
-    /// [`FeatureLevel::RULES`](crate::level::FeatureLevel::RULES). `room` is `None` if the room
-    /// does not exist.
-    pub(crate) fn invite_allows(&self, command: &Command, room: Option<&Room>) -> bool {
-        if self.kind != Kind::Guest {
-            return true;
-        }
-        let Some(room) = room else { return false };
-
-        let is_own = |entry| room.entry(entry).is_some_and(|entry| entry.added_by == self.author);
-        let needed = match *command {
-            Command::Create { .. } | Command::Rename { .. } => return false,
-            Command::Enqueue { next: false, .. } => Role::Guest,
-            Command::Remove { entry } | Command::Skip { entry } if is_own(entry) => Role::Guest,
-            _ => Role::Dj,
-        };
-        self.rooms.get(room.code()).is_some_and(|membership| membership.role >= needed)
     }
 }

@@ -205,7 +205,7 @@ impl Ratings {
         }
     }
 
-    /// Returns `None` if it is empty, as in all snapshots below feature level 12.
+    /// Returns `None` if it is empty.
     pub(super) fn to_wire(&self) -> Option<log::StoredRatings> {
         if *self == Self::default() {
             return None;

@@ -8,8 +8,7 @@ use crate::author::Author;
 use crate::command::{Command, Rejection};
 use crate::event::EventKind;
 use crate::ids::EntryId;
-use crate::level::FeatureLevel;
-use crate::live::{Change, Hold, Kind, Live};
+use crate::live::{Change, Hold, Live};
 use crate::reject;
 use crate::time::SharedTime;
 
@@ -28,12 +27,6 @@ impl Room {
     /// Whether the room plays its queue or live sound, once all events have taken effect.
     pub fn is_sounding(&self) -> bool {
         self.is_playing() || self.live().is_some_and(|live| live.hold.is_none())
-    }
-
-    /// Whether the room is paused when nobody listens, by the rule below feature level 19, which
-    /// exempts pipes and captures. From that level on, they are paused too.
-    pub fn needs_listeners(&self) -> bool {
-        self.is_sounding() && self.live().is_none_or(|live| live.kind == Kind::Station)
     }
 
     /// Whether the room was paused only for lack of a listener.
@@ -78,7 +71,6 @@ impl Room {
     pub(super) fn validate_live(
         &self,
         live: &Live,
-        level: FeatureLevel,
         command: &Command,
         by: &Author,
         at: SharedTime,
@@ -93,7 +85,7 @@ impl Room {
 
             Command::Skip { .. } => Ok(Some(EventKind::of_live(Change::Skipped, live.clone()))),
             Command::Vote { entry, present } if entry == live.stream => {
-                Ok(self.validate_vote(level, entry, by, present))
+                Ok(self.validate_vote(entry, by, present))
             }
             Command::Vote { .. } => Err(Rejection::NotCurrent { current: Some(live.stream) }),
 

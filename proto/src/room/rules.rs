@@ -10,7 +10,6 @@ use crate::author::Author;
 use crate::convert::Malformed;
 use crate::event::{Event, EventKind};
 use crate::ids::{EntryId, Revision};
-use crate::level::FeatureLevel;
 use crate::rules::{Role, Setting, Settings};
 use crate::wire::v1 as wire;
 
@@ -92,9 +91,10 @@ impl Rules {
     /// empty.
     pub fn write(&self, items: usize) -> Option<Box<wire::RoomRules>> {
         let default = Settings::default();
-        // Older clients refuse a setting that they do not know, so each later one has a field.
-        let is_listed =
-            |setting: &Setting| Setting::level_of(setting.name()) == FeatureLevel::RULES;
+        // These three have fields of their own.
+        let is_listed = |setting: &Setting| {
+            !matches!(setting, Setting::Crossfade(_) | Setting::Admit(_) | Setting::GuestsUpload(_))
+        };
         let listed = self.settings.each().filter(is_listed);
         let changed = listed.filter(|setting| default.with(*setting) != default);
         let wire = wire::RoomRules {

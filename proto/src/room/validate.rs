@@ -19,23 +19,22 @@ impl Room {
     /// Returns the resulting event, or the reason for rejecting the command. `Ok(None)` means that
     /// the room is already in the requested state. The room is not modified.
     ///
-    /// `level` is the feature level in force. For an `Enqueue`, `song` is the song of the committed
-    /// track, if the cluster has it. The default cap on members is assumed.
+    /// For an `Enqueue`, `song` is the song of the committed track, if the cluster has it. The
+    /// default cap on members is assumed.
     pub fn judge(
         &self,
-        level: FeatureLevel,
+        _: FeatureLevel,
         command: &Command,
         by: &Author,
         song: Option<Arc<Song>>,
         effective_at: SharedTime,
     ) -> Result<Option<EventKind>, Rejection> {
-        let judged = self.judge_phrased(level, command, by, song, effective_at);
+        let judged = self.judge_phrased(command, by, song, effective_at);
         judged.map_err(|rejection| rejection.with_phrase(None))
     }
 
     pub(crate) fn judge_phrased(
         &self,
-        level: FeatureLevel,
         command: &Command,
         by: &Author,
         song: Option<Arc<Song>>,
@@ -44,11 +43,10 @@ impl Room {
         if let Some(live) = self.live()
             && self.is_about_live(command)
         {
-            return self.validate_live(live, level, command, by, effective_at);
+            return self.validate_live(live, command, by, effective_at);
         }
 
         let view = self.view(effective_at);
-        let has_heard_level = level >= FeatureLevel::HEARD;
         match *command {
             Command::Create { .. } => Err(Rejection::RoomExists(self.code.clone())),
             Command::Enqueue { track: id, next, .. } => {
@@ -61,12 +59,10 @@ impl Room {
             Command::Move { entry, before } => view.validate_move(entry, before),
             Command::Clear => Ok((view.waiting() > 0).then_some(EventKind::Cleared)),
 
-            Command::Play { entry } => view.validate_play(has_heard_level, entry),
-            Command::Pause { entry } => view.validate_pause(has_heard_level, entry),
+            Command::Play { entry } => view.validate_play(entry),
+            Command::Pause { .. } => Ok(view.validate_pause()),
             Command::Seek { entry, position } => view.validate_seek(entry, position).map(Some),
-            Command::Skip { entry } | Command::Vote { entry, .. }
-                if has_heard_level && self.was_skipped(entry) =>
-            {
+            Command::Skip { entry } | Command::Vote { entry, .. } if self.was_skipped(entry) => {
                 Err(Rejection::AlreadySkipped(entry))
             }
             Command::Skip { entry } => {
@@ -89,7 +85,7 @@ impl Room {
 
             Command::Vote { entry, present } => {
                 view.expect_current_entry(entry)?;
-                Ok(self.validate_vote(level, entry, by, present))
+                Ok(self.validate_vote(entry, by, present))
             }
             Command::Note { entry, ref text } => {
                 view.expect_queued(entry)?;
@@ -107,6 +103,15 @@ impl Room {
     /// replaced it before its end.
     fn was_skipped(&self, entry: EntryId) -> bool {
         self.timeline.was_cut_short(entry) && self.history().any(|played| played.id == entry)
+    }
+
+    /// Checks that `entry` is current at `time`. `None` stands for an empty queue.
+    pub(crate) fn expect_current(
+        &self,
+        entry: Option<EntryId>,
+        time: SharedTime,
+    ) -> Result<(), Rejection> {
+        self.view(time).expect_current(entry)
     }
 
     /// Builds the room's next event and applies it. The added and dropped entries are recorded in
@@ -193,31 +198,20 @@ impl QueueView<'_> {
     }
 
     /// A person who pauses wants silence, and one who presses play wants music, whichever song has
-    /// started in the meantime. So with `has_heard_level`, neither command has to name the current
-    /// song. The exception is `Play` in a paused room: such a room never moves to another song by
-    /// itself, so a mismatch means that somebody changed what would play.
-    fn validate_play(
-        &self,
-        has_heard_level: bool,
-        entry: Option<EntryId>,
-    ) -> Result<Option<EventKind>, Rejection> {
-        if has_heard_level && self.room.is_playing() {
+    /// started in the meantime. So neither command has to name the current song. The exception is
+    /// `Play` in a paused room: such a room never moves to another song by itself, so a mismatch
+    /// means that somebody changed what would play.
+    fn validate_play(&self, entry: Option<EntryId>) -> Result<Option<EventKind>, Rejection> {
+        if self.room.is_playing() {
             return Ok(None);
         }
         self.expect_current(entry)?;
-        Ok((!self.room.is_playing()).then_some(EventKind::Played))
+        Ok(Some(EventKind::Played))
     }
 
     /// See `validate_play`.
-    fn validate_pause(
-        &self,
-        has_heard_level: bool,
-        entry: Option<EntryId>,
-    ) -> Result<Option<EventKind>, Rejection> {
-        if !has_heard_level {
-            self.expect_current(entry)?;
-        }
-        Ok(self.room.is_playing().then_some(EventKind::Paused { nobody_listening: false }))
+    fn validate_pause(&self) -> Option<EventKind> {
+        self.room.is_playing().then_some(EventKind::Paused { nobody_listening: false })
     }
 
     fn validate_back(&self) -> Result<EventKind, Rejection> {

@@ -6,7 +6,6 @@ use super::Room;
 use crate::author::Author;
 use crate::event::EventKind;
 use crate::ids::EntryId;
-use crate::level::FeatureLevel;
 use crate::rules::votes_needed;
 
 /// The votes to skip one entry.
@@ -29,7 +28,6 @@ impl Room {
     /// existing votes are now enough.
     pub(super) fn validate_vote(
         &self,
-        level: FeatureLevel,
         entry: EntryId,
         by: &Author,
         present: u32,
@@ -46,7 +44,7 @@ impl Room {
             // full room because of that.
             0 => before.needed.max(votes + 1).min(votes_needed(u32::MAX)),
             // If two people are present, both must vote.
-            2 if level >= FeatureLevel::LISTS => 2,
+            2 => 2,
             _ => votes_needed(present),
         };
         (is_new || votes >= needed).then_some(EventKind::Voted { entry, votes, needed })

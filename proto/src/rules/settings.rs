@@ -2,7 +2,6 @@
 
 use super::Role;
 use crate::fade;
-use crate::level::FeatureLevel;
 use crate::limits::COUNTED_ENTRIES_MAX;
 
 /// Who may enter a room.
@@ -213,15 +212,6 @@ impl Setting {
             Self::Crossfade(_) => "crossfade",
             Self::Admit(_) => "admit",
             Self::GuestsUpload(_) => "guests-upload",
-        }
-    }
-
-    /// The feature level that has introduced the setting with this name.
-    pub(crate) fn level_of(name: &str) -> FeatureLevel {
-        match Settings::default().each().find(|setting| setting.name() == name) {
-            Some(Self::Crossfade(_)) => FeatureLevel::CROSSFADE,
-            Some(Self::Admit(_) | Self::GuestsUpload(_)) => FeatureLevel::ADMISSION,
-            _ => FeatureLevel::RULES,
         }
     }
 

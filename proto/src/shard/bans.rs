@@ -1,12 +1,10 @@
 //! A ban ends the invite by which the person joined, because they could otherwise return under
-//! another name. From level 16 on, it also ends every guest link of the room, since they may have
-//! seen any of them.
+//! another name. It also ends every guest link of the room, since they may have seen any of them.
 
 use super::{Core, Shard, Times};
 use crate::author::Author;
 use crate::command::{Command, RoomCommand};
 use crate::ids::{InviteId, PersonId, RoomCode};
-use crate::level::FeatureLevel;
 use crate::people::{Actor, Change, Kind, Purpose, Request};
 use crate::rules::{MemberChange, Role};
 use crate::wire::v1::ClosedLink;
@@ -15,17 +13,15 @@ impl Core {
     /// Ends the invites by which a person who is being banned could return to the room.
     pub(super) fn end_invite_of_banned(&mut self, person: &Author, code: &RoomCode, times: Times) {
         let mut ended = Vec::from_iter(self.invite_ended_by_ban(person, code));
-        if self.level >= FeatureLevel::CONTROLS {
-            let for_guests = Purpose::Room(code.clone(), Role::Guest);
-            let is_guest_link = |id: &InviteId| {
-                self.people.invite(*id).is_some_and(|invite| invite.purpose == for_guests)
-            };
-            ended.extend(self.people.invites_to(code).into_iter().filter(is_guest_link));
-            for invite in &ended {
-                self.people.note_ban(*invite, times.aged);
-            }
-        }
+        let for_guests = Purpose::Room(code.clone(), Role::Guest);
+        let is_guest_link = |id: &InviteId| {
+            self.people.invite(*id).is_some_and(|invite| invite.purpose == for_guests)
+        };
+        ended.extend(self.people.invites_to(code).into_iter().filter(is_guest_link));
 
+        for invite in &ended {
+            self.people.note_ban(*invite, times.aged);
+        }
         for invite in ended {
             self.people.end_invite(invite, times.aged);
         }
@@ -34,9 +30,6 @@ impl Core {
     /// The invite that a ban of this person ends. They could use it to come back as a new guest.
     pub(super) fn invite_ended_by_ban(&self, person: &Author, code: &RoomCode) -> Option<InviteId> {
         let person = self.people.get(person.id()?)?;
-        if person.kind != Kind::Guest && self.level < FeatureLevel::GUESTS {
-            return None;
-        }
         person.rooms.get(code).map(|membership| membership.invite)
     }
 }
@@ -50,7 +43,7 @@ impl Shard {
             Change::EndAllDevices => true,
             _ => false,
         };
-        if !is_logout || self.core.level < FeatureLevel::LOGOUTS {
+        if !is_logout {
             return None;
         }
 
@@ -90,7 +83,7 @@ impl Shard {
         let mut ended = self.core.people.invites_to(&sent.room);
         ended.retain(|id| role_if_ended(*id) == Some(Role::Guest));
         if ended.is_empty() {
-            ended.push(self.invite_ended_by_ban(person, &sent.room)?);
+            ended.push(self.core.invite_ended_by_ban(person, &sent.room)?);
         }
 
         let role = role_if_ended(*ended.first()?)?;

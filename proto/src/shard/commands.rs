@@ -45,7 +45,11 @@ impl Shard {
         let code = &request.room;
         let command = &request.command;
         let allowed = self.may(sender, &user, code, command, times.audible);
-        let alarms = self.features.schedules.alarms_ended_by(&self.core, &request);
+        let alarms = self.core.rules.schedules.alarms_ended_by(
+            &self.features.schedules,
+            &self.core,
+            &request,
+        );
         let (reply, events) = match (allowed, command) {
             (Err(denial), _) => (self.rejected(code, denial.into(), times), Vec::new()),
             (Ok(()), Command::Create { name }) => {
@@ -61,7 +65,7 @@ impl Shard {
 
         let mut applied = Applied::only(Outcome::Command(reply.clone()));
         if !events.is_empty() {
-            self.core.mark_used(code, times);
+            self.core.rules.rooms.mark_used(&mut self.core, code, times);
             applied.events.push((code.clone(), events));
             self.room_editor().settle_picks(&mut applied, times);
         }

@@ -1,33 +1,22 @@
 //! Dispatches each change that needs no session to the library or to its feature, along with the
 //! context that it needs.
-//!
-//! One match gives a `LibraryChange` both its level and its effect, so a new kind does not compile
-//! until it has both.
 
 use super::answers::{Answer, IntoAnswer, Proposal};
 use super::contexts::{CoreEditor, with_playlists, with_plays, with_schedules};
 use super::features::{
-    Rooms, app_passwords, crossfade, cursors, episodes, live, loudness, lyrics, orders, positions,
-    radio, regions, schedules, scrobbling, stations,
+    Rooms, app_passwords, crossfade, cursors, episodes, loudness, lyrics, positions, radio, regions,
 };
 use super::rooms::RoomEditor;
 use super::{Applied, Outcome, Shard, Times, library};
 use crate::command::Rejection;
-use crate::level::FeatureLevel;
 use crate::wire::log::v1 as log;
 
 /// A change, bound to the code that applies it.
-struct Routed<'a> {
-    level: FeatureLevel,
-    apply: Box<Apply<'a>>,
-}
-
-type Apply<'a> = dyn FnOnce(&mut Shard, Option<&log::Caller>, Times) -> Applied + 'a;
+type Routed<'a> = Box<dyn FnOnce(&mut Shard, Option<&log::Caller>, Times) -> Applied + 'a>;
 
 impl Shard {
     pub(super) fn change_library(&mut self, change: &log::LibraryChange, times: Times) -> Applied {
-        let routed = route(change);
-        (routed.apply)(self, change.caller.as_ref(), times)
+        route(change)(self, change.caller.as_ref(), times)
     }
 
     pub(super) fn change_playlists(
@@ -66,17 +55,10 @@ impl Shard {
     }
 }
 
-/// The level that a change needs.
-pub(super) fn level(change: &log::LibraryChange) -> FeatureLevel {
-    route(change).level
-}
-
-/// Binds a change to its level and its handler. This is one long table, so that the compiler checks
-/// that it is complete.
+/// Binds a change to its handler.
 fn route(change: &log::LibraryChange) -> Routed<'_> {
     use library::Change;
     use log::library_change::Kind;
-    const LIBRARY: FeatureLevel = FeatureLevel::LIBRARY;
 
     let Some(kind) = &change.kind else { return to_library(Change::Missing) };
     match kind {
@@ -90,94 +72,86 @@ fn route(change: &log::LibraryChange) -> Routed<'_> {
         Kind::KeepUpload(message) => to_library(Change::KeepUpload(message)),
         Kind::RemoveItems(message) => to_library(Change::RemoveItems(message)),
 
-        Kind::CreateAppPassword(message) => answered(LIBRARY, move |shard, proposal| {
+        Kind::CreateAppPassword(message) => answered(move |shard, proposal| {
             app_passwords::create(&mut shard.core.people, message, proposal.sender)
         }),
-        Kind::RevokeAppPassword(id) => answered(LIBRARY, move |shard, proposal| {
+        Kind::RevokeAppPassword(id) => answered(move |shard, proposal| {
             app_passwords::revoke(&mut shard.core.people, *id, proposal.sender)
         }),
         Kind::CreateApiToken(message) => route_new_api_token(message),
-        Kind::RevokeApiToken(id) => answered(FeatureLevel::API_TOKENS, move |shard, proposal| {
+        Kind::RevokeApiToken(id) => answered(move |shard, proposal| {
             shard.core.people.revoke_api_token(proposal.sender.author.id(), id)
         }),
-        Kind::ChangeScrobbling(message) => {
-            answered(scrobbling::level(message), move |shard, proposal| {
-                shard.features.scrobbling.apply(message, proposal.sender)
-            })
-        }
+        Kind::ChangeScrobbling(message) => answered(move |shard, proposal| {
+            shard.features.scrobbling.apply(message, proposal.sender)
+        }),
         Kind::ChangeStations(message) => {
-            answered(stations::level(message), move |shard, proposal| {
-                shard.features.stations.apply(message, proposal.sender)
-            })
+            answered(move |shard, proposal| shard.features.stations.apply(message, proposal.sender))
         }
 
-        Kind::ChangeSchedule(message) => {
-            answered(schedules::level(message), move |shard, proposal| {
-                let Shard { core, features, .. } = shard;
-                with_schedules(core, features, |schedules, cx| {
-                    schedules.apply(cx, message, proposal)
-                })
-            })
-        }
-        Kind::ChangeLive(message) => answered(live::level(message), move |shard, proposal| {
+        Kind::ChangeSchedule(message) => answered(move |shard, proposal| {
+            let Shard { core, features, .. } = shard;
+            with_schedules(core, features, |schedules, cx| schedules.apply(cx, message, proposal))
+        }),
+        Kind::ChangeLive(message) => answered(move |shard, proposal| {
             shard.with_controllers(|controllers, rooms| {
                 controllers.live.apply(rooms, message, proposal)
             })
         }),
-        Kind::StoreMixes(message) => answered(LIBRARY, move |shard, proposal| {
+        Kind::StoreMixes(message) => answered(move |shard, proposal| {
             shard.core.library.radio.store_mixes(message, proposal.sender)
         }),
         Kind::ChangeParty(message) => route_party(message),
         Kind::ChangeLyricsLookup(message) => route_lyrics_lookup(message),
 
         Kind::QueueItem(message) => {
-            in_rooms(LIBRARY, move |rooms, proposal| cursors::queue_item(rooms, message, proposal))
+            in_rooms(move |rooms, proposal| cursors::queue_item(rooms, message, proposal))
         }
         Kind::Refill(message) => {
-            in_rooms(LIBRARY, move |rooms, proposal| cursors::refill(rooms, message, proposal))
+            in_rooms(move |rooms, proposal| cursors::refill(rooms, message, proposal))
         }
-        Kind::ChangeRoom(message) => in_rooms(LIBRARY, move |rooms, proposal| {
-            radio::change_room_and_radio(rooms, message, proposal)
-        }),
+        Kind::ChangeRoom(message) => {
+            in_rooms(move |rooms, proposal| radio::change_room_and_radio(rooms, message, proposal))
+        }
         Kind::PickSong(message) => {
-            in_rooms(LIBRARY, move |rooms, proposal| radio::pick_song(rooms, message, proposal))
+            in_rooms(move |rooms, proposal| radio::pick_song(rooms, message, proposal))
         }
         Kind::SetFeatures(message) => {
-            in_rooms(LIBRARY, move |rooms, _| radio::set_audio_features(rooms, message))
+            in_rooms(move |rooms, _| radio::set_audio_features(rooms, message))
         }
 
         Kind::KeepEpisode(message) => route_new_episode(message),
         Kind::RemoveEpisodes(message) => route_episode_removal(message),
         Kind::ChangeSubscription(message) => route_subscription(message),
         Kind::UpdateSubscription(message) => route_refresh(message),
-        Kind::SetPosition(message) => in_rooms(LIBRARY, move |rooms, proposal| {
-            positions::set_position(rooms, message, proposal)
-        }),
-        Kind::ResumeEntry(message) => in_rooms(LIBRARY, move |rooms, proposal| {
-            positions::resume_entry(rooms, message, proposal)
-        }),
+        Kind::SetPosition(message) => {
+            in_rooms(move |rooms, proposal| positions::set_position(rooms, message, proposal))
+        }
+        Kind::ResumeEntry(message) => {
+            in_rooms(move |rooms, proposal| positions::resume_entry(rooms, message, proposal))
+        }
 
         Kind::SetRegions(message) => {
-            in_rooms(LIBRARY, move |rooms, proposal| regions::set_regions(rooms, message, proposal))
+            in_rooms(move |rooms, proposal| regions::set_regions(rooms, message, proposal))
         }
-        Kind::ChangeOrder(message) => in_rooms(orders::level(message), move |rooms, proposal| {
+        Kind::ChangeOrder(message) => in_rooms(move |rooms, proposal| {
             rooms.with_orders(|orders, cx| orders.change_order(cx, message, proposal))
         }),
-        Kind::OpenSources(message) => in_rooms(FeatureLevel::HOUSEHOLD, move |rooms, proposal| {
+        Kind::OpenSources(message) => in_rooms(move |rooms, proposal| {
             rooms.with_guest_access(|access, cx| access.open_sources(cx, message, proposal))
         }),
 
         // These changes have no caller to report an error to. A malformed one is ignored, like any
         // other malformed entry.
-        Kind::SetDeferred(message) => unanswered(FeatureLevel::HOUSEHOLD, move |shard, times| {
+        Kind::SetDeferred(message) => unanswered(move |shard, times| {
             let cx = &mut CoreEditor(&mut shard.core);
             shard.features.deferred.apply(cx, message, times).ok().map(Applied::only)
         }),
-        Kind::SetLoudness(message) => unanswered(FeatureLevel::MASTERED, move |shard, _| {
+        Kind::SetLoudness(message) => unanswered(move |shard, _| {
             let track = loudness::set_loudness(shard.track_table(), message)?;
             Some(Applied::only(Outcome::Track(track)))
         }),
-        Kind::PlanFade(message) => unanswered(FeatureLevel::CROSSFADE, move |shard, times| {
+        Kind::PlanFade(message) => unanswered(move |shard, times| {
             crossfade::plan_fade(&mut shard.room_editor(), message, times)
         }),
         Kind::SetLyrics(message) => route_lyrics(message),
@@ -185,13 +159,13 @@ fn route(change: &log::LibraryChange) -> Routed<'_> {
 }
 
 fn route_new_api_token(create: &log::StoredApiToken) -> Routed<'_> {
-    answered(FeatureLevel::API_TOKENS, move |shard, proposal| {
+    answered(move |shard, proposal| {
         shard.core.people.create_api_token(proposal.sender.author.id(), create)
     })
 }
 
 fn route_lyrics(set: &log::SetLyrics) -> Routed<'_> {
-    unanswered(lyrics::level(set), move |shard, _| {
+    unanswered(move |shard, _| {
         if shard.features.lyrics_lookup.forbids(set) {
             return None;
         }
@@ -200,35 +174,35 @@ fn route_lyrics(set: &log::SetLyrics) -> Routed<'_> {
 }
 
 fn route_lyrics_lookup(change: &log::ChangeLyricsLookup) -> Routed<'_> {
-    answered(FeatureLevel::LYRICS_LOOKUP, move |shard, proposal| {
+    answered(move |shard, proposal| {
         let Shard { core, features, .. } = shard;
         features.lyrics_lookup.apply(core.track_table(), change, proposal)
     })
 }
 
 fn route_new_episode(keep: &log::KeepUpload) -> Routed<'_> {
-    in_rooms(FeatureLevel::LIBRARY, move |rooms, proposal| {
+    in_rooms(move |rooms, proposal| {
         episodes::expect_may_keep(Rooms::view(&*rooms), keep, proposal.sender)?;
         episodes::keep_episode(&mut CoreEditor(rooms.core), keep, &proposal.sender.author)
     })
 }
 
 fn route_episode_removal(remove: &log::RemoveItems) -> Routed<'_> {
-    answered(FeatureLevel::LIBRARY, move |shard, proposal| {
+    answered(move |shard, proposal| {
         let cx = &mut CoreEditor(&mut shard.core);
         Ok(episodes::remove_episodes(cx, remove, &proposal.sender.author))
     })
 }
 
 fn route_subscription(change: &log::ChangeSubscription) -> Routed<'_> {
-    answered(FeatureLevel::SUBSCRIPTIONS, move |shard, proposal| {
+    answered(move |shard, proposal| {
         let cx = &mut CoreEditor(&mut shard.core);
         shard.features.subscriptions.change(cx, change, proposal.sender)
     })
 }
 
 fn route_refresh(update: &log::UpdateSubscription) -> Routed<'_> {
-    answered(FeatureLevel::SUBSCRIPTIONS, move |shard, proposal| {
+    answered(move |shard, proposal| {
         let cx = &mut CoreEditor(&mut shard.core);
         shard.features.subscriptions.update(cx, update, proposal.caller)
     })
@@ -238,27 +212,20 @@ fn route_refresh(update: &log::UpdateSubscription) -> Routed<'_> {
 fn route_party(party: &log::ChangeParty) -> Routed<'_> {
     use log::change_party::Kind;
     match &party.kind {
-        Some(Kind::Wish(text)) => answered(FeatureLevel::DAILY, move |shard, proposal| {
+        Some(Kind::Wish(text)) => answered(move |shard, proposal| {
             shard.features.wishes.wish(&shard.core, party, text, proposal.sender)
         }),
-        Some(Kind::RemoveWishes(message)) => {
-            answered(FeatureLevel::DAILY, move |shard, proposal| {
-                shard.features.wishes.remove_wishes(
-                    &shard.core,
-                    party,
-                    &message.ids,
-                    proposal.sender,
-                )
-            })
-        }
-        Some(Kind::LastSong(_)) | None => in_rooms(FeatureLevel::DAILY, move |rooms, proposal| {
+        Some(Kind::RemoveWishes(message)) => answered(move |shard, proposal| {
+            shard.features.wishes.remove_wishes(&shard.core, party, &message.ids, proposal.sender)
+        }),
+        Some(Kind::LastSong(_)) | None => in_rooms(move |rooms, proposal| {
             rooms.with_evenings(|evenings, cx| evenings.apply(cx, party, proposal))
         }),
     }
 }
 
 fn to_library(change: library::Change<'_>) -> Routed<'_> {
-    answered(change.level(), move |shard, proposal| {
+    answered(move |shard, proposal| {
         library::Catalog::new(&mut shard.core, &mut shard.features).apply(change, proposal)
     })
 }
@@ -266,7 +233,6 @@ fn to_library(change: library::Change<'_>) -> Routed<'_> {
 /// Routes a change whose answer is kept for retries. Afterwards, the rules for automatic songs are
 /// restored in the rooms that it has edited.
 fn answered<'a, A: IntoAnswer>(
-    level: FeatureLevel,
     change: impl Fn(&mut Shard, Proposal<'_>) -> Result<A, Rejection> + 'a,
 ) -> Routed<'a> {
     let apply = move |shard: &mut Shard, caller: Option<&log::Caller>, times: Times| {
@@ -276,25 +242,21 @@ fn answered<'a, A: IntoAnswer>(
         shard.room_editor().settle_picks(&mut applied, times);
         applied
     };
-    Routed { level, apply: Box::new(apply) }
+    Box::new(apply)
 }
 
 /// Like [`answered`], for a change whose context is built from a [`RoomEditor`].
 fn in_rooms<'a, A: IntoAnswer>(
-    level: FeatureLevel,
     change: impl Fn(&mut RoomEditor<'_>, Proposal<'_>) -> Result<A, Rejection> + 'a,
 ) -> Routed<'a> {
-    answered(level, move |shard, proposal| change(&mut shard.room_editor(), proposal))
+    answered(move |shard, proposal| change(&mut shard.room_editor(), proposal))
 }
 
 /// Routes a change that only nodes propose, and that is safe to repeat. It returns `None` if it has
 /// no outcome to report.
-fn unanswered<'a>(
-    level: FeatureLevel,
-    change: impl FnOnce(&mut Shard, Times) -> Option<Applied> + 'a,
-) -> Routed<'a> {
+fn unanswered<'a>(change: impl FnOnce(&mut Shard, Times) -> Option<Applied> + 'a) -> Routed<'a> {
     let apply = move |shard: &mut Shard, _: Option<&log::Caller>, times: Times| {
         change(shard, times).unwrap_or_else(|| Applied::only(Outcome::Nothing))
     };
-    Routed { level, apply: Box::new(apply) }
+    Box::new(apply)
 }

@@ -4,13 +4,13 @@
 //! evicts the first that is still there. Owners are never evicted. Banned guests are never
 //! forgotten, because their bans would go with them.
 
+use super::Core;
 use super::people::EXPIRY_UNKNOWN;
 use super::{Shard, Times};
 use crate::author::Author;
 use crate::denial::Denial;
 use crate::event::{Event, EventKind};
 use crate::ids::{PersonId, RoomCode};
-use crate::level::FeatureLevel;
 use crate::people::{Actor, Change, Kind, Person, Purpose, Request};
 use crate::room::Room;
 use crate::rules::{MemberChange, Role};
@@ -33,9 +33,6 @@ impl Shard {
         request: &Request,
         is_idle: impl Fn(&Person) -> bool,
     ) -> Vec<PersonId> {
-        if self.core.level < FeatureLevel::GUESTS {
-            return Vec::new();
-        }
         let Some(room) = self.room_joined_by(request) else { return Vec::new() };
         let is_idle_guest = |person: &&Person| person.kind == Kind::Guest && is_idle(person);
 
@@ -104,8 +101,7 @@ impl Shard {
         let guest = self.core.people.get(id).filter(|person| person.kind == Kind::Guest)?;
         let cap = denial.cap()?;
         let used = self.used(cap).unwrap_or(self.room(code)?.member_count());
-        // Lowering a cap removes nobody: newcomers are refused until the count is back at the cap.
-        if self.core.level >= FeatureLevel::LIBRARY && used > self.core.settings.cap(cap) {
+        if self.core.rules.people.is_above_cap(&self.core, cap, used) {
             return None;
         }
 
@@ -149,5 +145,12 @@ impl Shard {
             Purpose::Room(code, _) => self.room(code).map(AsRef::as_ref),
             _ => None,
         }
+    }
+}
+
+impl Core {
+    /// Lowering a cap removes nobody: newcomers are refused until the count is back at the cap.
+    pub(super) fn is_above_cap(&self, cap: Cap, used: usize) -> bool {
+        used > self.settings.cap(cap)
     }
 }

@@ -11,7 +11,8 @@
 //!
 //! 1. Write that module, and implement [`Feature`] for its state.
 //! 2. Give the state a field in [`Features`], a line in `hooks.rs` and a getter in `queries.rs`.
-//! 3. Route its kinds of change in `dispatch.rs`, which does not compile until then.
+//! 3. Give its kinds of change a route in `dispatch.rs` and a level in `levels.rs`. Neither compiles
+//!    until then.
 //! 4. If it has a `Context`, implement that in `contexts.rs`.
 
 pub(super) mod app_passwords;
@@ -57,13 +58,12 @@ use self::subscriptions::Subscriptions;
 use self::wishes::WishLists;
 use super::derived::Blobs;
 use super::uses::Clips;
-use super::{Core, Times};
+use super::{Core, Rules, Times};
 use crate::author::{Author, User};
 use crate::command::{Command, Rejection};
 use crate::convert::Malformed;
 use crate::event::{Event, EventKind, Song};
 use crate::ids::{EntryId, RoomCode, TrackId};
-use crate::level::FeatureLevel;
 use crate::library::ItemId;
 use crate::playlists::Playlists;
 use crate::plays::Plays;
@@ -95,10 +95,7 @@ pub(super) struct Features {
 
 /// The hooks that the shard calls on the state of every feature.
 pub(super) trait Feature {
-    /// The feature's part of a snapshot is ignored if the snapshot's level is below this one.
-    fn stored_since(&self) -> FeatureLevel;
-
-    /// Adds its state to a snapshot, which already has the sections that exist at its level.
+    /// Adds its state to a snapshot, which already has the sections of people and the library.
     fn write(&self, snapshot: &mut log::ShardSnapshot);
 
     /// Restores its state. The shard already has its people, rooms, tracks and items.
@@ -120,7 +117,7 @@ pub(super) trait Feature {
 
 /// The context of the methods of [`Feature`].
 pub(super) struct Upkeep<'a> {
-    pub level: FeatureLevel,
+    pub rules: &'static Rules,
     pub rooms: &'a OrdMap<RoomCode, Arc<Room>>,
     pub clips: Clips<'a>,
 }

@@ -1,4 +1,4 @@
-//! Gives an entry the gain of its album, from [`FeatureLevel::MASTERED`] on.
+//! Gives an entry the gain of its album.
 //!
 //! Listeners level an album by themselves, from the own gains of the entries that are queued so far
 //! (see [`crate::room`]). So the album's gain replaces the song's own gain in each of its entries,
@@ -9,14 +9,9 @@ use std::sync::Arc;
 use super::{Core, Times};
 use crate::event::{EventKind, Song};
 use crate::ids::RoomCode;
-use crate::level::FeatureLevel;
 use crate::loudness::Gain;
 
 impl Core {
-    pub(super) fn keeps_album_gains(&self) -> bool {
-        self.level >= FeatureLevel::MASTERED
-    }
-
     /// Returns the song with its album's gain, limited to the most that is safe for this song.
     pub(super) fn with_album_gain(&self, song: Arc<Song>, gain: Gain) -> Arc<Song> {
         let loudness = self.track(&song.track).and_then(|track| track.loudness.as_ref());
@@ -31,9 +26,6 @@ impl Core {
 
     /// The gain that a song has from its album, if that is not its track's.
     pub(super) fn album_gain_in(&self, song: &Song) -> Option<Gain> {
-        if !self.keeps_album_gains() {
-            return None;
-        }
         let track_gain = self.songs.get(&song.track)?.own_gain;
         if song.own_gain == track_gain { None } else { song.own_gain }
     }
@@ -45,9 +37,6 @@ impl Core {
     /// would lower the gain of that rest. If the album's gain is safe for any song, the new song
     /// takes it instead.
     pub(super) fn join_playing_album(&self, code: &RoomCode, kind: &mut EventKind, times: Times) {
-        if !self.keeps_album_gains() {
-            return;
-        }
         let EventKind::Enqueued { entry, before } = kind else { return };
         let Some(own_gain) = entry.own_gain else { return };
 

@@ -58,9 +58,7 @@ impl Shard {
     pub(super) fn read_features(&mut self, snapshot: &log::ShardSnapshot) -> Result<(), Malformed> {
         let (features, mut upkeep) = self.all_features_mut();
         for feature in features {
-            if upkeep.level >= feature.stored_since() {
-                feature.read(snapshot, &mut upkeep)?;
-            }
+            feature.read(snapshot, &mut upkeep)?;
         }
 
         self.features.playlists.hold_songs(&mut CoreEditor(&mut self.core));
@@ -144,7 +142,7 @@ impl Shard {
     fn all_features_mut(&mut self) -> (Vec<&mut dyn Feature>, Upkeep<'_>) {
         let aged = self.core.aged(self.core.last_stamp);
         let clips = self.core.uses.clips(aged);
-        let upkeep = Upkeep { level: self.core.level, rooms: &self.core.rooms, clips };
+        let upkeep = Upkeep { rules: self.core.rules, rooms: &self.core.rooms, clips };
         let features: Vec<&mut dyn Feature> = all_features!(self, &mut);
         (features, upkeep)
     }

@@ -7,7 +7,7 @@ mod erasure;
 mod limits;
 mod provisional;
 mod retags;
-mod sources;
+pub(in crate::shard) mod sources;
 mod stand_ins;
 mod uploads;
 
@@ -22,7 +22,6 @@ use super::rooms::RoomEditor;
 use crate::author::Author;
 use crate::command::Rejection;
 use crate::convert::Malformed;
-use crate::level::FeatureLevel;
 use crate::library::{ITEMS_MAX, Item, ItemId, Library};
 use crate::playlists::Playlists;
 use crate::plays::Plays;
@@ -32,11 +31,11 @@ use crate::wire::log::v1 as log;
 
 /// Mutable access to the catalog, and to the features that refer to its items and sources.
 pub(super) struct Catalog<'a> {
-    core: &'a mut Core,
+    pub core: &'a mut Core,
     orders: &'a mut RoomOrders,
     evenings: &'a mut Evenings,
     guest_access: &'a mut GuestAccess,
-    playlists: &'a mut Playlists,
+    pub playlists: &'a mut Playlists,
     deferred: &'a mut DeferredTracks,
     plays: &'a Plays,
 }
@@ -55,43 +54,6 @@ pub(super) enum Change<'a> {
     RemoveItems(&'a log::RemoveItems),
     /// A `LibraryChange` without a kind.
     Missing,
-}
-
-impl Change<'_> {
-    /// The feature level that the change needs.
-    pub fn level(self) -> FeatureLevel {
-        use log::folder_change::Kind;
-        match self {
-            Self::Configure(change) if !change.restore_items.is_empty() => FeatureLevel::OPERATORS,
-            Self::IndexFiles(batch) if !batch.swaps.is_empty() => FeatureLevel::RECORDINGS,
-            Self::SetSource(_)
-            | Self::IndexFiles(_)
-            | Self::Configure(_)
-            | Self::SetCopy(_)
-            | Self::EvictCopies(_)
-            | Self::KeepUpload(_)
-            | Self::RemoveItems(_)
-            | Self::Missing => FeatureLevel::LIBRARY,
-            Self::RegroupItems(_) => FeatureLevel::HOUSEHOLD,
-
-            Self::Folder(folder) => match folder.kind {
-                None
-                | Some(
-                    Kind::Claim(_)
-                    | Kind::Drop(_)
-                    | Kind::Retire(_)
-                    | Kind::VerifyCopy(_)
-                    | Kind::UnrestrictMoved(_)
-                    | Kind::ClearDropped(_),
-                ) => FeatureLevel::HOUSEHOLD,
-                Some(Kind::SetUnreachable(_)) => FeatureLevel::MASTERED,
-                Some(Kind::MergeUpload(_)) => FeatureLevel::CONTROLS,
-                Some(Kind::DefaultBudget(_)) => FeatureLevel::COLLECTION,
-                Some(Kind::WithdrawItems(_)) => FeatureLevel::OWN_FILES,
-                Some(Kind::SettleProvisional(_)) => FeatureLevel::PROVISIONAL,
-            },
-        }
-    }
 }
 
 impl<'a> Catalog<'a> {
@@ -219,7 +181,7 @@ impl Core {
         self.edit_item(id, |item| item.used = aged);
     }
 
-    fn delete_item(&mut self, id: ItemId) {
+    pub(super) fn delete_item(&mut self, id: ItemId) {
         self.library.set_unreachable(id, false);
         self.keeping_pins(id, |library| library.put(id, None));
     }

@@ -9,15 +9,12 @@ use crate::convert::{Malformed, instant};
 use crate::event::EventKind;
 use crate::ids::RoomCode;
 use crate::limits::CLOSED_ROOMS_MAX;
-use crate::people::{Kind, People};
-use crate::room::{Room, Turnover};
+use crate::room::Turnover;
 use crate::rules::Switch;
-use crate::shard::features::guest_access::Recheck;
 use crate::time::SharedTime;
 use crate::wire::log::v1 as log;
 
-/// The use and the closing of rooms. It is empty below
-/// [`FeatureLevel::RULES`](crate::level::FeatureLevel::RULES).
+/// The use and the closing of rooms.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Lifetimes {
     /// When each room was last edited or marked as heard, by [`Shard::aged`].
@@ -102,22 +99,6 @@ impl Shard {
         }
         Ok(applied)
     }
-
-    /// Migrates the rooms when the level reaches
-    /// [`FeatureLevel::HOUSEHOLD`](crate::level::FeatureLevel::HOUSEHOLD).
-    pub(super) fn begin_household_rules(&mut self, times: Times, applied: &mut Applied) {
-        for (code, room) in self.core.rooms.clone() {
-            self.features.guest_access.record_members(&self.core, &room, times);
-            // Earlier levels gave such a room to the operators, and one of them may be using it.
-            if room.owner().is_none() && !is_used_by_operator(&self.core.people, &room) {
-                applied.events.extend(self.close_if_abandoned(&code, times.without_lead()));
-            }
-        }
-
-        self.room_editor().with_guest_access(|guest_access, cx| {
-            guest_access.settle_guest_access(cx, Recheck::All, times, applied);
-        });
-    }
 }
 
 impl Core {
@@ -135,7 +116,7 @@ impl Core {
 
     /// Records that a room is in use, which postpones its expiry.
     pub(super) fn mark_used(&mut self, code: &RoomCode, times: Times) {
-        if self.has_rules() && self.rooms.contains_key(code) {
+        if self.rooms.contains_key(code) {
             self.lifetimes.mark_used(code, times.aged);
         }
     }
@@ -155,12 +136,4 @@ impl Core {
             self.people.end_invite(invite, aged);
         }
     }
-}
-
-/// Whether a room mentions an operator who is not banned from it.
-fn is_used_by_operator(people: &People, room: &Room) -> bool {
-    let mut operators = people.iter().filter(|person| person.kind == Kind::Operator);
-    operators.any(|operator| {
-        room.mentions(&operator.author) && room.banned().all(|banned| *banned != operator.author)
-    })
 }

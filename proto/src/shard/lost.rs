@@ -24,8 +24,8 @@ impl Shard {
         }
 
         let mut applied = Applied::only(Outcome::Lost);
-        // This operation keeps the rule of its level: a track that it frees counts as unused from
-        // the stamp, not from the aged stamp.
+        // A track that this operation frees counts as unused from the stamp, not from the aged
+        // stamp. Changing that needs a feature level.
         let times = Times { aged: times.stamp, ..times };
         for (code, room) in &self.core.rooms.clone() {
             let mut events = Vec::new();

@@ -3,7 +3,6 @@
 
 use super::{Outcome, Shard};
 use crate::convert::Malformed;
-use crate::level::FeatureLevel;
 use crate::wire::log::v1 as log;
 use crate::{limits, place};
 
@@ -61,13 +60,7 @@ impl Shard {
     fn assign_raft_id(&mut self, node_id: u64, holder: u64, is_edge: bool) -> Outcome {
         let highest_taken = limits::PLACE_MAX.max(node_id).max(holder);
         let lowest = self.next_node.max(highest_taken.saturating_add(1));
-        let raft_id = if self.core.level >= FeatureLevel::LIBRARY {
-            place::id_for_role(node_id, lowest, is_edge)
-        } else if self.core.level >= FeatureLevel::PLACED {
-            place::id_for(node_id, lowest)
-        } else {
-            lowest
-        };
+        let raft_id = self.core.rules.storage.id_for_role(node_id, lowest, is_edge);
 
         self.next_node = raft_id.saturating_add(1);
         self.replacements.insert(node_id, raft_id);
@@ -100,6 +93,7 @@ impl Shard {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::level::FeatureLevel;
     use crate::shard::Outcome;
     use crate::wire::log::v1 as log;
     use log::log_entry::Op;

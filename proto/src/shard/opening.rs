@@ -4,13 +4,11 @@ use super::sessions::Opening;
 use super::{Applied, Outcome, Shard};
 use crate::convert::{Malformed, session_user};
 use crate::ids::{Origin, SessionId};
-use crate::level::FeatureLevel;
 use crate::time::SharedTime;
 use crate::wire::log::v1 as log;
 
 impl Shard {
-    /// Opens a session, after expiring idle ones. From the level `GUARDED` on, the outcome says
-    /// whether it existed, and a full table evicts another session or refuses this one.
+    /// Opens a session, after expiring idle ones.
     pub(super) fn open_session(
         &mut self,
         open: &log::OpenSession,
@@ -21,20 +19,19 @@ impl Shard {
         let origin = Origin::optional(&open.origin)?;
 
         self.sessions.expire(aged, Some(id));
-        if self.core.level < FeatureLevel::GUARDED {
-            self.sessions.open_unguarded(id, &open.user, aged);
-            return Ok(Applied::only(Outcome::SessionOpened { existed: None }));
-        }
+        Ok(self.core.rules.storage.open_session(&mut self.sessions, id, user, origin, aged))
+    }
+}
 
-        let applied = match self.sessions.open(id, user, origin, aged) {
-            Opening::Existed => Applied::only(Outcome::SessionOpened { existed: Some(true) }),
-            Opening::New { evicted } => Applied {
-                evicted,
-                ..Applied::only(Outcome::SessionOpened { existed: Some(false) })
-            },
-            Opening::Full { limit } => Applied::only(Outcome::SessionsFull(limit)),
-        };
-        Ok(applied)
+impl From<Opening> for Applied {
+    fn from(opening: Opening) -> Self {
+        match opening {
+            Opening::Existed => Self::only(Outcome::SessionOpened { existed: Some(true) }),
+            Opening::New { evicted } => {
+                Self { evicted, ..Self::only(Outcome::SessionOpened { existed: Some(false) }) }
+            }
+            Opening::Full { limit } => Self::only(Outcome::SessionsFull(limit)),
+        }
     }
 }
 

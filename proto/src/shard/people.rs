@@ -7,21 +7,13 @@ mod roles;
 use imbl::OrdSet;
 
 use super::library::Catalog;
-use super::sessions::Admission;
-use super::{Applied, Outcome, Shard, Times, VACANT, weight};
-use crate::author::Author;
-use crate::command::{Rejection, RoomCommand};
+use super::{Applied, Core, Outcome, Shard, Times, VACANT, weight};
 use crate::convert::Malformed;
 use crate::denial::Denial;
-use crate::event::{Event, EventKind};
+use crate::event::Event;
 use crate::ids::{DeviceId, InviteId, PersonId, PublicKey, RoomCode, TrackId};
-use crate::level::FeatureLevel;
-use crate::people::{
-    Change, Context, IdentityRequest, Kind, NameChange, NewMember, People, Person, Purpose, Request,
-};
-use crate::rules::{Access, MemberChange, Role};
+use crate::people::{Change, Context, IdentityRequest, Kind, NewMember, People, Purpose, Request};
 use crate::settings::Cap;
-use crate::time::SharedTime;
 use crate::wire::log::v1 as log;
 use crate::wire::v1::LinkKind;
 
@@ -71,7 +63,7 @@ impl Shard {
         let idle_guests = change.idle_guests.iter().map(|id| PersonId::from_wire(id));
         let idle_guests = idle_guests.collect::<Result<Vec<_>, _>>()?;
         let mut events = self.evict_for(&request, &idle_guests, times);
-        let uploads = self.uploads_erased_by(&request);
+        let uploads = self.core.rules.people.uploads_erased_by(self, &request);
         let mut applied = self.apply_request(request.clone(), change.expires_unix, times);
 
         if applied.outcome == Outcome::People(Ok(())) {
@@ -90,12 +82,7 @@ impl Shard {
                 && let Some(label) = &invite.label
             {
                 let displaced = self.core.people.set_label(InviteId::from_wire(&invite.id)?, label);
-                if self.core.level >= FeatureLevel::MACHINES {
-                    // Nothing shows an earlier link any more, so nobody could replace it.
-                    for earlier in displaced {
-                        self.core.people.end_invite(earlier, times.aged);
-                    }
-                }
+                self.core.rules.people.end_displaced_links(&mut self.core, displaced, times);
             }
             self.core.people.record_registration(&request.change);
             if change.now_unix != 0 {
@@ -120,11 +107,7 @@ impl Shard {
     }
 
     /// The uploads of the account that a request would delete. Those of a guest expire as usual.
-    fn uploads_erased_by(&self, request: &Request) -> Option<OrdSet<TrackId>> {
-        if self.core.level < FeatureLevel::ERASED_UPLOADS {
-            return None;
-        }
-
+    pub(super) fn uploads_erased_by(&self, request: &Request) -> Option<OrdSet<TrackId>> {
         match &request.change {
             Change::Forget(id) => {
                 let account = self.core.people.get(*id).filter(|it| it.kind != Kind::Guest)?;
@@ -162,7 +145,7 @@ impl Shard {
             return Applied::only(Outcome::People(Err(denial)));
         }
 
-        if let Some(guest) = self.guest_kept_at_logout(&request) {
+        if let Some(guest) = self.core.rules.people.guest_kept_at_logout(self, &request) {
             self.core.people.log_out_and_keep(guest, times.aged);
             return Applied::only(Outcome::People(Ok(())));
         }
@@ -170,7 +153,7 @@ impl Shard {
         let registration = self.first_registration(&request);
         let context = Context {
             now: times.aged,
-            level: self.core.level,
+            rules: &self.core.rules.accounts,
             rooms: &self.core.rooms,
             settings: &self.core.settings,
             expires_unix,
@@ -183,7 +166,7 @@ impl Shard {
             self.features.speakers.share_with_invited(&self.core, invite, device);
         }
         if let Some(person) = effects.reset {
-            self.features.playlists.end_invitations_of(&self.core, person);
+            self.core.rules.playlists.end_invitations_of(&mut self.features.playlists, person);
         }
 
         let times = times.without_lead();
@@ -212,9 +195,7 @@ impl Shard {
     /// Gives a person who has accepted an invite their role in its room.
     fn add_member(&mut self, member: NewMember, times: Times) -> Option<(RoomCode, Vec<Event>)> {
         let NewMember { code, person, role } = member;
-        if self.core.level >= FeatureLevel::GUESTS {
-            self.core.mark_used(&code, times);
-        }
+        self.core.rules.people.mark_used(&mut self.core, &code, times);
         // The same request may have found the owner idle, and made this person the new owner.
         if self.room(&code)?.owner() == Some(&person) {
             return None;
@@ -230,11 +211,8 @@ impl Shard {
             Change::Invite { purpose: Purpose::Room(code, _), .. } if self.room(code).is_none() => {
                 Err(if self.is_closed(code) { Denial::RoomClosed } else { Denial::RoomUnknown })
             }
-            Change::Enter { .. } | Change::Accept(_)
-                if self.core.has_rules()
-                    && self.core.refusal_to_grow(weight::ENTRY_BYTES).is_some() =>
-            {
-                Err(Denial::at_cap(Cap::StateMib, self.core.settings.cap(Cap::StateMib)))
+            Change::Enter { .. } | Change::Accept(_) => {
+                self.core.rules.people.expect_space_for_member(&self.core)
             }
             Change::Uploaded(id) => {
                 let bytes = self.track(id).ok_or(Denial::TrackGone)?.bytes;
@@ -248,22 +226,21 @@ impl Shard {
             _ => Ok(()),
         }
     }
+}
 
-    /// When the level reaches [`FeatureLevel::RULES`], each room's guests become members with the
-    /// roles of their invites.
-    pub(super) fn make_guests_members(&mut self, times: Times) -> Vec<(RoomCode, Vec<Event>)> {
-        let times = times.without_lead();
-        let mut by_room = Vec::new();
-        for guest in self.core.people.clone().iter() {
-            let author = &guest.author;
-            for (code, membership) in &guest.rooms {
-                if self.room(code).is_some() {
-                    let event =
-                        self.room_editor().give_role(code, author, membership.role, author, times);
-                    by_room.push((code.clone(), vec![event]));
-                }
-            }
+impl Core {
+    pub(super) fn expect_space_for_member(&self) -> Result<(), Denial> {
+        match self.refusal_to_grow(weight::ENTRY_BYTES) {
+            Some(_) => Err(Denial::at_cap(Cap::StateMib, self.settings.cap(Cap::StateMib))),
+            None => Ok(()),
         }
-        by_room
+    }
+
+    /// Ends the links whose label another link has taken. Nothing shows them any more, so nobody
+    /// could replace them.
+    pub(super) fn end_displaced_links(&mut self, displaced: Vec<InviteId>, times: Times) {
+        for earlier in displaced {
+            self.people.end_invite(earlier, times.aged);
+        }
     }
 }

@@ -18,7 +18,7 @@ use super::{Core, Shard};
 use crate::author::{Author, User};
 use crate::command::{Command, Rejection};
 use crate::denial::Denial;
-use crate::ids::{InviteId, PersonId, RoomCode, TrackId};
+use crate::ids::{PersonId, RoomCode, TrackId};
 use crate::library::{Item, ItemId, ItemState, Library, Member, Selection, Viewer};
 use crate::order::Order;
 use crate::people::Person;
@@ -165,7 +165,7 @@ impl Shard {
         command: &Command,
         at: SharedTime,
     ) -> Result<(), Denial> {
-        self.view().may(&self.features.orders, person, user, code, command, at)
+        self.core.rules.rooms.may(self, person, user, code, command, at)
     }
 
     /// A user's role in a room, or why they may not enter.
@@ -234,11 +234,6 @@ impl Shard {
     /// does not end them.
     pub fn aged(&self, time: SharedTime) -> SharedTime {
         self.core.aged(time)
-    }
-
-    /// The invite that a ban of this person ends. They could use it to come back as a new guest.
-    pub fn invite_ended_by_ban(&self, person: &Author, code: &RoomCode) -> Option<InviteId> {
-        self.core.invite_ended_by_ban(person, code)
     }
 
     /// A committed track.
@@ -372,7 +367,7 @@ impl Shard {
 
     /// Whether a request belongs to its room, and no longer depends on its author.
     pub fn owns_requests(&self) -> bool {
-        self.core.owns_requests()
+        self.level() >= crate::level::FeatureLevel::RESUME
     }
 
     /// A room. Cloning the `Arc` shares it.

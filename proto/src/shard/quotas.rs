@@ -12,7 +12,6 @@ use crate::author::Author;
 use crate::denial::Denial;
 use crate::event::EventKind;
 use crate::ids::{PersonId, RoomCode};
-use crate::limits::Quota;
 use crate::people::Person;
 use crate::room::{Room, Turnover};
 use crate::rules::{Setting, Switch};
@@ -77,7 +76,7 @@ impl Core {
         user: &Author,
     ) -> Result<(), Denial> {
         // Most events count for no quota, and need not look it up.
-        let quota = || self.quota_of(self.people.get(user.id()?)?);
+        let quota = || self.rules.people.quota(self.people.get(user.id()?)?.kind);
         let own_rooms = || self.holdings.rooms_of(user);
         let own_entries = || self.holdings.entries.get(&user.id()?).copied();
 
@@ -109,7 +108,7 @@ impl Core {
         person: &Person,
         bytes: u64,
     ) -> Result<(), Denial> {
-        let Some(quota) = self.quota_of(person) else { return Ok(()) };
+        let Some(quota) = self.rules.people.quota(person.kind) else { return Ok(()) };
         if person.uploads.len() >= quota.uploads {
             return Err(Denial::OverQuota("uploaded songs", quota.uploads));
         }
@@ -120,9 +119,5 @@ impl Core {
             return Err(Denial::OverQuota("GiB of uploaded songs", quota.upload_gib));
         }
         Ok(())
-    }
-
-    fn quota_of(&self, person: &Person) -> Option<Quota> {
-        if self.has_rules() { person.kind.quota() } else { None }
     }
 }

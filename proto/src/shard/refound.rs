@@ -3,7 +3,6 @@
 use super::{Applied, Outcome, Shard, levels};
 use crate::convert::Malformed;
 use crate::ids::PersonId;
-use crate::level::FeatureLevel;
 use crate::people::{Actor, Kind};
 use crate::wire::log::v1 as log;
 use log::log_entry::Op;
@@ -85,10 +84,7 @@ impl Shard {
 
     /// Guests can log in only with their device, and devices are dropped, so they are forgotten.
     fn forget_guests(&mut self) {
-        // Below this level, their requests would be removed with them.
-        if self.has_requests_of_guests() {
-            self.apply_directly(Op::RaiseLevel(log::RaiseLevel { level: FeatureLevel::RESUME.0 }));
-        }
+        self.keep_requests_of_guests();
 
         for guest in self.core.people.clone().iter().filter(|person| person.kind == Kind::Guest) {
             let forget = Actor::Admin.asks(log::people_change::Kind::Forget(guest.id.to_wire()));
@@ -96,14 +92,8 @@ impl Shard {
         }
     }
 
-    fn has_requests_of_guests(&self) -> bool {
-        let orders = self.features.orders.current_and_cleared();
-        let mut requests = orders.flat_map(|order| &order.requests);
-        requests.any(|row| row.by.id().is_some_and(|id| self.core.is_guest(id)))
-    }
-
     /// Applies an operation directly, without a log.
-    fn apply_directly(&mut self, op: Op) {
+    pub(super) fn apply_directly(&mut self, op: Op) {
         let level = levels::needed(&op).0;
         self.apply(self.epoch.term, &log::LogEntry { op: Some(op), level, ..Default::default() });
     }
@@ -124,22 +114,10 @@ impl Shard {
             return;
         }
 
-        // Below this level, their requests and lists would be removed with their roles.
-        if self.has_songs_of(&locked) {
-            self.apply_directly(Op::RaiseLevel(log::RaiseLevel { level: FeatureLevel::RESUME.0 }));
-        }
+        self.keep_songs_of(&locked);
 
         let times = self.stamp(self.epoch.term, &log::LogEntry::default());
         self.end_roles_of(&locked, times, &mut Applied::only(Outcome::Nothing));
-    }
-
-    /// Whether any order has a request or a list of one of these people.
-    fn has_songs_of(&self, people: &[PersonId]) -> bool {
-        self.features.orders.current_and_cleared().any(|order| {
-            let requests = order.requests.iter().map(|row| &row.by);
-            let mut authors = requests.chain(order.list().map(|list| &list.by));
-            authors.any(|author| author.id().is_some_and(|id| people.contains(&id)))
-        })
     }
 
     /// Returns this state for a backup. It has no live sound, and so no address of a station that

@@ -14,7 +14,6 @@ use crate::command::{Command, Rejection};
 use crate::convert::Malformed;
 use crate::denial::Denial;
 use crate::ids::{PersonId, RoomCode, TrackId};
-use crate::level::FeatureLevel;
 use crate::people::{Kind, Person};
 use crate::room::{self, Room};
 use crate::rules::{Access, Role, Switch};
@@ -33,10 +32,6 @@ impl View<'_> {
         at: SharedTime,
     ) -> Result<(), Denial> {
         let room = self.core.room(code).map(AsRef::as_ref);
-        if !self.core.has_rules() {
-            let is_allowed = person.is_none_or(|person| person.invite_allows(command, room));
-            return if is_allowed { Ok(()) } else { Err(Denial::NotInInvite) };
-        }
 
         match (command, person.map(|person| person.kind), room) {
             (Command::Create { .. }, Some(Kind::Guest), _) => Err(Denial::NeedsAccount),
@@ -64,7 +59,7 @@ impl View<'_> {
                     Command::Enqueue { track, .. } => {
                         self.core.may_queue_file(user, room, track)?
                     }
-                    Command::Vote { .. } => self.core.may_vote(user, code)?,
+                    Command::Vote { .. } => self.rules.rooms.may_vote(self.core, user, code)?,
                     _ => {}
                 }
 
@@ -111,7 +106,7 @@ impl View<'_> {
             let viewer = self.personal_viewer(Some(person), Some(code));
             self.core.library.items_of(*track).any(|item| self.may_use(&viewer, item))
         };
-        self.may_hear(person, track) || (self.core.level >= FeatureLevel::ALARMS && is_offered())
+        self.may_hear(person, track) || is_offered()
     }
 
     /// Checks a room's limit on waiting songs as if a user had `reserved` more of them. Returns
@@ -151,9 +146,6 @@ impl Core {
     /// A user's role in a room, or why they may not enter.
     pub(super) fn role(&self, user: &Author, room: &Room) -> Result<Role, Denial> {
         match self.person(user.id())? {
-            Some(guest) if guest.kind == Kind::Guest && !self.has_rules() => {
-                Ok(guest.rooms.get(room.code()).ok_or(Denial::NotInvited)?.role)
-            }
             Some(person) => person.role_in(room),
             None => room.role_of(user),
         }
@@ -192,8 +184,7 @@ impl Core {
         };
 
         self.rooms().filter(move |(code, room)| {
-            let is_shown =
-                !self.has_rules() || room.settings().access == Access::Listed || is_own(room);
+            let is_shown = room.settings().access == Access::Listed || is_own(room);
             is_shown && self.may_enter(id, code).is_ok()
         })
     }
@@ -245,9 +236,9 @@ impl Core {
     }
 
     /// A wall screen has no vote, even where listeners do.
-    fn may_vote(&self, user: &Author, code: &RoomCode) -> Result<(), Denial> {
+    pub(super) fn may_vote(&self, user: &Author, code: &RoomCode) -> Result<(), Denial> {
         let is_wall = user.id().is_some_and(|id| self.people.is_wall(id, code));
-        if is_wall && self.level >= FeatureLevel::ADMISSION {
+        if is_wall {
             return Err(Denial::NeedsRole(Role::Guest));
         }
         Ok(())

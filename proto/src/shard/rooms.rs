@@ -65,7 +65,7 @@ impl Rooms for RoomEditor<'_> {
     /// Appends an event to a room, and lets the features follow it. An event that closes the room
     /// also removes it.
     fn append(&mut self, code: &RoomCode, mut kind: EventKind, by: &Author, times: Times) -> Event {
-        self.core.join_playing_album(code, &mut kind, times);
+        self.rules.rooms.join_playing_album(self.core, code, &mut kind, times);
 
         // Evenings and orders see the room as it is before the event.
         let view = View {
@@ -79,7 +79,7 @@ impl Rooms for RoomEditor<'_> {
 
         let event = self.core.append_event(code, kind, by, times);
 
-        self.guest_access.follow_arrivals(self.core, code, &event);
+        self.core.rules.people.follow_arrivals(self.guest_access, self.core, code, &event);
         if event.kind == EventKind::Closed {
             self.core.remove_room(code, times.aged);
         }
@@ -219,7 +219,8 @@ impl Core {
         user: &Author,
     ) -> Result<(), Rejection> {
         self.expect_within_quota(code, kind, user)?;
-        let refusal = weight::added_by(kind).and_then(|more| self.refusal_to_grow(more));
+        let refusal =
+            weight::added_by(kind).and_then(|more| self.rules.rooms.refusal_to_grow(self, more));
         refusal.map_or(Ok(()), Err)
     }
 

@@ -119,7 +119,11 @@ impl Sessions {
         self.by_id.len()
     }
 
-    /// Opens a session by the rules of feature level 1.
+    pub fn is_full(&self) -> bool {
+        self.by_id.len() >= self.limit
+    }
+
+    /// Opens a session. A full table evicts another session, or refuses this one.
     pub fn open(
         &mut self,
         id: SessionId,
@@ -132,7 +136,7 @@ impl Sessions {
         }
 
         let mut evicted = None;
-        if self.by_id.len() >= self.limit {
+        if self.is_full() {
             let Some((victim, kind)) = self.victim(origin, stamp) else {
                 return Opening::Full { limit: self.limit };
             };
@@ -142,18 +146,6 @@ impl Sessions {
 
         self.insert(id, Session { user: user.into(), origin, used: stamp, last: None });
         Opening::New { evicted }
-    }
-
-    /// Opens a session by the rules of feature level 0, which evict the least recently used
-    /// session.
-    pub fn open_unguarded(&mut self, id: SessionId, user: &str, stamp: SharedTime) {
-        if self.by_id.contains_key(&id) {
-            return;
-        }
-        if self.by_id.len() >= self.limit {
-            self.close_oldest();
-        }
-        self.insert(id, Session { user: user.into(), origin: None, used: stamp, last: None });
     }
 
     /// The session to evict for a new one from `origin`.
@@ -293,7 +285,7 @@ impl Sessions {
         }
     }
 
-    fn close_oldest(&mut self) {
+    pub(super) fn close_oldest(&mut self) {
         if let Some(&(_, oldest)) = self.by_use.get_min() {
             self.remove(oldest);
         }

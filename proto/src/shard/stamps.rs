@@ -2,7 +2,6 @@
 
 use super::{Core, Shard};
 use crate::convert::within_range;
-use crate::level::FeatureLevel;
 use crate::room::Room;
 use crate::sync::floor;
 use crate::time::SharedTime;
@@ -22,6 +21,14 @@ pub(super) struct Times {
     pub is_scheduled: bool,
 }
 
+/// How a leader's first entry moves the stamps.
+pub(super) struct EpochStart {
+    /// The stamps continue from here at the earliest.
+    pub floor: SharedTime,
+    /// Whether a new epoch begins, so that most of the jump does not count towards expiry.
+    pub is_new: bool,
+}
+
 impl Times {
     /// Returns the times for a change that is not audible, so that listeners need no time to
     /// prepare.
@@ -37,9 +44,6 @@ impl Times {
 
 impl Shard {
     /// Gives an entry a stamp above the previous one.
-    ///
-    /// From level [`FeatureLevel::GUARDED`] on, a new epoch begins at most [`floor::AHEAD_MAX`]
-    /// after the last stamp, and most of that jump does not count towards expiry.
     pub(super) fn stamp(&mut self, term: u64, entry: &log::LogEntry) -> Times {
         let before = self.core.last_stamp;
         let mut proposed = within_range(entry.proposed_stamp);
@@ -47,21 +51,17 @@ impl Shard {
 
         // A leader's first entry may raise the stamp to the floor of its clock.
         if let Some(Op::ClockEpoch(epoch)) = &entry.op
-            && self.accepts_epoch(epoch, term)
+            && self.core.rules.storage.accepts_epoch(self, epoch, term)
         {
-            let is_guarded = self.core.level >= FeatureLevel::GUARDED;
-            let mut epoch_floor = within_range(epoch.floor);
-            if is_guarded {
-                epoch_floor = floor::cut(epoch_floor, before);
-            }
+            let start = self.core.rules.storage.epoch_start(self, epoch);
 
             // The proposed stamp is capped only for a new epoch. In one that continues, the
             // leader's clock has kept running, so its stamp may rightly be further ahead.
-            begins_epoch = is_guarded && epoch.epoch > self.epoch.epoch;
+            begins_epoch = start.is_new;
             if begins_epoch {
                 proposed = floor::cut(proposed, before);
             }
-            self.core.last_stamp = before.max(epoch_floor);
+            self.core.last_stamp = before.max(start.floor);
         }
 
         let next = SharedTime(self.core.last_stamp.0.saturating_add(1));
@@ -82,13 +82,20 @@ impl Shard {
         Times { stamp, audible, aged: self.aged(stamp), is_scheduled: false }
     }
 
-    /// Whether a clock epoch is accepted. From level [`FeatureLevel::GUARDED`] on, it must continue
-    /// or directly follow the one in force, and carry its leader's term. A forged epoch would
-    /// expire every session and break the clock permanently.
+    /// A new epoch begins at most [`floor::AHEAD_MAX`] after the last stamp.
+    pub(super) fn epoch_start(&self, epoch: &log::ClockEpoch) -> EpochStart {
+        EpochStart {
+            floor: floor::cut(within_range(epoch.floor), self.core.last_stamp),
+            is_new: epoch.epoch > self.epoch.epoch,
+        }
+    }
+
+    /// Whether a clock epoch is accepted. It must continue or directly follow the one in force, and
+    /// carry its leader's term. A forged epoch would expire every session and break the clock
+    /// permanently.
     pub(super) fn accepts_epoch(&self, epoch: &log::ClockEpoch, term: u64) -> bool {
         let follows = self.epoch.epoch..=self.epoch.epoch.saturating_add(1);
-        self.core.level < FeatureLevel::GUARDED
-            || (follows.contains(&epoch.epoch) && epoch.term == term)
+        follows.contains(&epoch.epoch) && epoch.term == term
     }
 }
 
@@ -105,6 +112,7 @@ impl Core {
 mod tests {
     use super::*;
     use crate::ids::TrackId;
+
     use crate::limits::SESSION_IDLE_SECS_MAX;
     use crate::shard::Outcome;
     use crate::time::Flicks;

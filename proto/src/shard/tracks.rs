@@ -9,12 +9,10 @@ use super::{Applied, Core, Outcome, Shard, derived};
 use crate::convert::{self, Malformed};
 use crate::event::Song;
 use crate::ids::{ContentHash, TrackId};
-use crate::level::FeatureLevel;
 use crate::limits;
-use crate::quality::Quality;
 use crate::time::SharedTime;
 use crate::wire::log::v1 as log;
-use crate::wire::v1::{Derived, Track};
+use crate::wire::v1::Track;
 
 impl Core {
     /// Commits a track, unless one with its id exists, and answers with the committed one.
@@ -26,9 +24,7 @@ impl Core {
     ) -> Result<Outcome, Malformed> {
         let track = register.track.as_ref().ok_or(Malformed::Missing("the track"))?;
         let id = convert::check_track(track)?;
-        if self.level >= FeatureLevel::BOUNDED {
-            convert::check_tags(track)?;
-        }
+        self.rules.storage.check_tags(track)?;
 
         if !self.tracks.contains_key(&id) {
             if self.tracks.len() >= limits::TRACKS_MAX {
@@ -112,28 +108,6 @@ impl Shard {
         Ok(Applied { gone, ..Applied::only(Outcome::Track(track.clone())) })
     }
 
-    /// Drops the renditions of all MP3s, and returns the blobs that no track has any more.
-    ///
-    /// Builds below [`FeatureLevel::MASTERED`] transcode an MP3 with iTunes' gapless comment 529
-    /// frames early, and the state does not say which have one. Renditions are made again when a
-    /// song is played.
-    pub(super) fn drop_mp3_renditions(&mut self) -> Vec<ContentHash> {
-        let is_rendition = |blob: &Derived| blob.name.parse::<Quality>().is_ok();
-        let is_affected =
-            |track: &Track| track.codec == "mp3" && track.derived.iter().any(is_rendition);
-        let ids: Vec<TrackId> =
-            self.tracks().filter(|(_, track)| is_affected(track)).map(|(id, _)| *id).collect();
-
-        let mut gone = Vec::new();
-        for id in ids {
-            let Some(track) = self.core.tracks.get_mut(&id) else { continue };
-            let derived = &mut Arc::make_mut(track).derived;
-            let dropped: Vec<Derived> = derived.extract_if(.., |blob| is_rendition(blob)).collect();
-            gone.extend(self.core.derived.release(&dropped));
-        }
-        gone
-    }
-
     /// The length of a blob that nodes must keep: a track, or a blob derived from one.
     pub fn blob(&self, hash: &ContentHash) -> Option<u64> {
         self.track(&hash.track()).map(|track| track.bytes).or_else(|| self.core.derived.bytes(hash))
@@ -201,6 +175,8 @@ mod tests {
     use log::log_entry::Op;
 
     use super::*;
+    use crate::level::FeatureLevel;
+    use crate::wire::v1::Derived;
 
     fn id(number: u8) -> TrackId {
         TrackId([number; 32])

@@ -1,10 +1,10 @@
 //! The *weight* of rooms: an estimate of their memory, in bytes.
 //!
 //! Every node keeps the whole state in memory, also after a restart. Anybody who may create rooms
-//! and queue songs could fill that memory, so from [`FeatureLevel::BOUNDED`] on, all rooms together
-//! may weigh no more than [`Cap::StateMib`]. The weights are round numbers above what a room and an
-//! entry take in memory and in a snapshot. Pieces of timelines, tracks and sessions are not
-//! weighed, because they have limits of their own.
+//! and queue songs could fill that memory, so all rooms together may weigh no more than
+//! [`Cap::StateMib`]. The weights are round numbers above what a room and an entry take in memory
+//! and in a snapshot. Pieces of timelines, tracks and sessions are not weighed, because they have
+//! limits of their own.
 //!
 //! Only additions by people are refused. A repeating queue grows by itself, as its songs enter the
 //! history and are queued again, so the rooms may reach twice the limit.
@@ -12,7 +12,6 @@
 use super::Core;
 use crate::command::Rejection;
 use crate::event::EventKind;
-use crate::level::FeatureLevel;
 use crate::room::Room;
 use crate::rules::MemberChange;
 use crate::settings::Cap;
@@ -50,9 +49,8 @@ pub(super) fn added_by(kind: &EventKind) -> Option<u64> {
 impl Core {
     /// The rejection to give if `more` bytes would take the rooms over their limit.
     pub(super) fn refusal_to_grow(&self, more: u64) -> Option<Rejection> {
-        let is_bounded = self.level >= FeatureLevel::BOUNDED;
         let limit = self.settings.cap(Cap::StateMib) as u64 * MIB_BYTES;
-        (is_bounded && self.rooms_weight + more > limit).then_some(Rejection::StateFull { limit })
+        (self.rooms_weight + more > limit).then_some(Rejection::StateFull { limit })
     }
 }
 
@@ -63,6 +61,7 @@ mod tests {
     use super::*;
     use crate::command::{Command, Reply, RoomCommand};
     use crate::ids::{EntryId, RoomCode, SessionId, TrackId};
+    use crate::level::FeatureLevel;
     use crate::limits;
     use crate::shard::{Outcome, Shard};
     use crate::time::{Flicks, SharedTime};
@@ -246,16 +245,13 @@ mod tests {
             "it shares the tags"
         );
 
-        // An entry from a time when the track had other tags keeps its own tags. Below level 2,
-        // every entry must have its tags.
+        // An entry from a time when the track had other tags keeps its own tags.
         let mut other = full.clone();
         other.level = level;
         let current = other.rooms[0].current.as_mut().expect("a song");
         current.title = "another title".to_owned();
         let kept = Shard::from_wire(&other).expect("it can be read").to_wire();
         assert_eq!(of(&kept), of(&other));
-        let below = log::ShardSnapshot { level: FeatureLevel::GUARDED.0, ..short.clone() };
-        assert!(Shard::from_wire(&below).is_err());
         let without_tracks = log::ShardSnapshot { tracks: Vec::new(), ..short };
         assert!(Shard::from_wire(&without_tracks).is_err());
     }

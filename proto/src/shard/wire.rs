@@ -6,9 +6,8 @@ use std::sync::Arc;
 use prost::Message;
 
 use super::answers::Answers;
-use super::lifetimes::Lifetimes;
 use super::sessions::{Session, Settled};
-use super::{Core, Shard};
+use super::{Core, Rules, Shard};
 use crate::author::Author;
 use crate::command::{Command, Reply};
 use crate::convert::{self, Malformed};
@@ -59,26 +58,28 @@ impl Shard {
             tracks: core.tracks.values().map(|track| track.as_ref().clone()).collect(),
             unused: unused.collect(),
             lost: self.lost().map(|id| id.to_wire()).collect(),
-            people: (core.level >= FeatureLevel::PEOPLE).then(|| core.people.to_wire()),
-            library: (core.level >= FeatureLevel::LIBRARY).then(|| core.library.to_wire()),
+            people: Some(core.people.to_wire()),
+            library: Some(core.library.to_wire()),
             ..Default::default()
         };
         self.write_features(&mut snapshot);
-        snapshot
+        core.rules.storage.drop_later_sections(snapshot)
     }
 
     /// Restores a shard, and refuses an inconsistent snapshot. The caller refuses a snapshot above
     /// the feature level of its build: see [`crate::level::check_snapshot`].
     pub fn from_wire(snapshot: &log::ShardSnapshot) -> Result<Self, Malformed> {
+        let level = FeatureLevel(snapshot.level);
         let core = Core {
-            level: FeatureLevel(snapshot.level),
+            level,
+            rules: Rules::at(level),
             last_stamp: convert::instant("last_stamp", snapshot.last_stamp)?,
             skipped: Flicks(snapshot.skipped.max(0)),
             ..Core::default()
         };
         let mut shard = Self {
             core,
-            is_level_held: snapshot.is_level_held && snapshot.level >= FeatureLevel::HOLD.0,
+            is_level_held: snapshot.is_level_held,
             epoch: snapshot.epoch.unwrap_or_default(),
             succession: snapshot.succession.as_ref().map(Succession::from_wire).unwrap_or_default(),
             next_node: snapshot.next_node,
@@ -87,42 +88,33 @@ impl Shard {
         };
 
         // Entries refer to people and tracks, so those are read before the rooms.
-        if let Some(people) = &snapshot.people
-            && shard.core.level >= FeatureLevel::PEOPLE
-        {
+        if let Some(people) = &snapshot.people {
             shard.core.people = People::from_wire(people)?;
         }
         shard.read_tracks(&snapshot.tracks)?;
         shard.read_rooms(snapshot)?;
-        if shard.core.has_rules() {
-            shard.core.lifetimes = Lifetimes::read(snapshot)?;
-        }
+        shard.core.lifetimes = shard.core.rules.storage.read_lifetimes(snapshot)?;
         shard.read_sessions(&snapshot.sessions)?;
         shard.read_unused(&snapshot.unused)?;
 
-        if shard.core.level >= FeatureLevel::LIBRARY {
-            for setting in &snapshot.settings {
-                shard.set_setting(setting)?;
-            }
-            shard.answers = Answers::from_wire(&snapshot.answers);
-            if let Some(library) = &snapshot.library {
-                shard.core.read_library(library)?;
-            }
-            for id in shard.core.tracks.clone().keys() {
-                shard.core.index_provisional(*id);
-            }
+        for setting in &snapshot.settings {
+            shard.set_setting(setting)?;
         }
-        if shard.core.level >= FeatureLevel::HOUSEHOLD {
-            for machine in &snapshot.machines {
-                shard.set_machine(machine)?;
-            }
+        shard.answers = Answers::from_wire(&snapshot.answers);
+        if let Some(library) = &snapshot.library {
+            shard.core.read_library(library)?;
         }
-        if shard.core.level >= FeatureLevel::MACHINES {
-            for key in &snapshot.machine_keys {
-                shard.set_machine_key(key)?;
-            }
-            shard.hostings.read(&snapshot.hostings)?;
+        for id in shard.core.tracks.clone().keys() {
+            shard.core.index_provisional(*id);
         }
+
+        for machine in &snapshot.machines {
+            shard.set_machine(machine)?;
+        }
+        for key in &snapshot.machine_keys {
+            shard.set_machine_key(key)?;
+        }
+        shard.hostings.read(&snapshot.hostings)?;
 
         shard.read_features(snapshot)?;
         for lost in &snapshot.lost {
@@ -166,13 +158,10 @@ impl Shard {
         Ok(())
     }
 
-    /// Encodes an entry. From [`FeatureLevel::BOUNDED`] on, an entry whose song is that of its
-    /// track is written without the song. An entry of somebody who has logged in is written without
-    /// their name.
+    /// Encodes an entry. An entry whose song is that of its track is written without the song. An
+    /// entry of somebody who has logged in is written without their name.
     fn write_entry(&self, entry: &Entry) -> wire::Entry {
-        let is_of_track =
-            || self.core.songs.get(&entry.track).is_some_and(|song| *song == entry.song);
-        let mut wire = if self.core.level >= FeatureLevel::BOUNDED && is_of_track() {
+        let mut wire = if self.core.rules.storage.has_song_of_track(&self.core, entry) {
             entry.to_wire_without_song()
         } else {
             entry.to_wire()
@@ -191,7 +180,7 @@ impl Shard {
         names: &mut BTreeSet<Author>,
     ) -> Result<Entry, Malformed> {
         let known = self.core.songs.get(&TrackId::from_wire(&wire.track)?);
-        let is_without_song = self.core.level >= FeatureLevel::BOUNDED && wire.frames == 0;
+        let is_without_song = wire.frames == 0;
         let mut entry = if is_without_song {
             let song = known.ok_or(Malformed::Missing("the track of an entry"))?;
             Entry::from_wire_with(wire, Arc::clone(song))?
@@ -234,6 +223,12 @@ impl Shard {
             }
         }
         Ok(())
+    }
+}
+
+impl Core {
+    pub(super) fn has_song_of_track(&self, entry: &Entry) -> bool {
+        self.songs.get(&entry.track).is_some_and(|song| *song == entry.song)
     }
 }
 

@@ -83,7 +83,7 @@ impl guest_access::Context for GuestAccessContext<'_> {
     }
 
     fn end_recap_songs(&mut self, code: &RoomCode, times: Times) {
-        self.evenings.end_recap_songs(self.core, code, times);
+        self.core.rules.evenings.end_recap_songs(self.evenings, self.core, code, times);
     }
 
     fn widen_radio(&mut self, code: &RoomCode) {

@@ -112,7 +112,7 @@ impl orders::Context for OrdersContext<'_> {
     }
 
     fn extend_set_list(&mut self, orders: &RoomOrders, code: &RoomCode, until: SharedTime) {
-        self.evenings.extend_set_list(self.core, orders, code, until);
+        self.core.rules.evenings.extend_set_list(self.evenings, self.core, orders, code, until);
     }
 
     fn has_sounded(
@@ -176,6 +176,6 @@ impl orders::Context for OrdersContext<'_> {
         by: &Author,
         times: Times,
     ) -> Option<Event> {
-        positions::return_to_position(&mut self.rooms(orders), code, entry, by, times)
+        self.core.rules.playback.return_to_position(&mut self.rooms(orders), code, entry, by, times)
     }
 }

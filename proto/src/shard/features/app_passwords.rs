@@ -7,17 +7,12 @@ use crate::answer::Id;
 use crate::author::{Author, User};
 use crate::command::Rejection;
 use crate::convert::Malformed;
-use crate::level::FeatureLevel;
 use crate::people::{ApiTokens, AppPasswords, People};
 use crate::shard::Core;
 use crate::shard::answers::Sender;
 use crate::wire::log::v1 as log;
 
 impl Feature for AppPasswords {
-    fn stored_since(&self) -> FeatureLevel {
-        FeatureLevel::PEOPLE
-    }
-
     fn write(&self, snapshot: &mut log::ShardSnapshot) {
         if let Some(people) = &mut snapshot.people {
             people.app_passwords = self.to_wire();

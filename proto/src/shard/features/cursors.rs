@@ -2,7 +2,7 @@
 //!
 //! A cursor remembers which songs of an album or a playlist have been queued, and the leader queues
 //! the others a few at a time. A *background* cursor plays only while nobody requests anything.
-//! Orders have replaced cursors from [`FeatureLevel::LISTS`] on.
+//! Nodes start no more cursors: a room that still has some turns them into an order.
 
 use std::sync::Arc;
 
@@ -20,7 +20,6 @@ use crate::denial::Denial;
 use crate::error_code::ErrorCode;
 use crate::event::{Event, EventKind, Song};
 use crate::ids::{EntryId, RoomCode, TrackId, check_user_name};
-use crate::level::FeatureLevel;
 use crate::library::{Cursor, ItemId, RoomLibraries};
 use crate::room::Room;
 use crate::rules::{Role, Switch};
@@ -69,10 +68,6 @@ pub(in crate::shard) trait Context: Queues {
 }
 
 impl Feature for RoomLibraries {
-    fn stored_since(&self) -> FeatureLevel {
-        FeatureLevel::LIBRARY
-    }
-
     fn write(&self, snapshot: &mut log::ShardSnapshot) {
         if let Some(library) = &mut snapshot.library {
             library.rooms = self.to_wire();
@@ -144,7 +139,7 @@ pub(in crate::shard) fn queue_item(
         expect_enqueue(cx.view(), cx.orders(), cx.evenings(), place, Act { code, by, times })?;
     expect_may_queue(cx, queue, code, by)?;
 
-    let is_fair = cx.has_lists() && room.settings().is_on(Switch::FairTurns);
+    let is_fair = cx.rules.orders.takes_turns(room);
     let has_order = cx.orders().stored_order(code).is_some();
     if has_order && queue.plan.is_some() {
         let message = "the cluster's feature level has just risen; try again";
@@ -377,7 +372,7 @@ fn song_to_queue(
         return view.item_song(&viewer, ItemId(queue.item));
     };
 
-    if by.id().is_some_and(|id| !view.may_queue(id, code, &track)) {
+    if by.id().is_some_and(|id| !view.rules.rooms.may_queue(view, id, code, &track)) {
         return Err(Rejection::TrackGone(track));
     }
     if let Some(room) = view.core.room(code) {

@@ -14,7 +14,6 @@ use crate::command::Rejection;
 use crate::convert::Malformed;
 use crate::event::EventKind;
 use crate::ids::TrackId;
-use crate::level::FeatureLevel;
 use crate::library::ItemId;
 use crate::reject;
 use crate::room::Room;
@@ -43,10 +42,6 @@ pub(in crate::shard) trait Context: Deref<Target = Core> {
 }
 
 impl Feature for DeferredTracks {
-    fn stored_since(&self) -> FeatureLevel {
-        FeatureLevel::FIRST
-    }
-
     fn write(&self, snapshot: &mut log::ShardSnapshot) {
         snapshot.deferred = self.0.iter().map(|id| id.to_wire()).collect();
     }
@@ -164,5 +159,13 @@ impl DeferredTracks {
             self.0.insert(id);
         }
         Ok(outcome)
+    }
+}
+
+impl Core {
+    /// Whether copies may be deferred. They may not if a song store is the primary storage, because
+    /// that must have all songs.
+    pub(in crate::shard) fn defers_copies(&self) -> bool {
+        !self.settings.is_store_primary()
     }
 }

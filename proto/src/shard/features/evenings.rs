@@ -4,8 +4,8 @@
 //! itself that silence follows. The state here only keeps further songs out.
 
 mod context;
-mod recap;
-mod set_list;
+pub(in crate::shard) mod recap;
+pub(in crate::shard) mod set_list;
 mod table;
 
 pub(in crate::shard) use self::context::Context;
@@ -19,7 +19,6 @@ use crate::command::{Command, Rejection};
 use crate::convert::Malformed;
 use crate::event::{Event, EventKind, Repeat};
 use crate::ids::{RoomCode, check_user_name};
-use crate::level::FeatureLevel;
 use crate::reject;
 use crate::rules::Role;
 use crate::shard::answers::Proposal;
@@ -38,10 +37,6 @@ pub(in crate::shard) enum Requests {
 }
 
 impl Feature for Evenings {
-    fn stored_since(&self) -> FeatureLevel {
-        FeatureLevel::DAILY
-    }
-
     fn write(&self, snapshot: &mut log::ShardSnapshot) {
         snapshot.evenings = self.to_wire();
     }
@@ -185,7 +180,7 @@ impl Evenings {
         cx.forget_clear(code);
 
         // No error is lost below, because no room refuses a clear or the end of repeat.
-        let mut events = match cx.clear_after_announced_song(self, act) {
+        let mut events = match cx.rules.evenings.clear_after_announced_song(cx, self, act) {
             Some(events) => {
                 recap.songs.extend(recap::next_song(cx, cx.orders(), code, times));
                 events
@@ -195,9 +190,7 @@ impl Evenings {
 
         let repeat_off = Command::Repeat { repeat: Repeat::Off };
         events.extend(cx.edit(self, code, &repeat_off, by, times).unwrap_or_default());
-        if cx.level >= FeatureLevel::ALARMS {
-            events.extend(cx.keep_announcements(self, announcements, act));
-        }
+        events.extend(cx.rules.evenings.keep_announcements(cx, self, announcements, act));
 
         self.edit_evening(cx, code, |evening| {
             evening.last_song = Some(log::StoredLastSong { called_unix, repeat });
@@ -229,16 +222,8 @@ impl Evenings {
         });
 
         // The machine may have been turned off during the last song.
-        if is_new && cx.level >= FeatureLevel::ALARMS {
-            return self.end_evening(cx, act);
-        }
         if is_new {
-            let Some(unfinished) = cx.rooms[code].at(times.audible).entry else {
-                return Vec::new();
-            };
-            let skip = Command::Skip { entry: unfinished.id };
-            // Requests open even if the room refuses the skip.
-            return cx.edit(self, code, &skip, by, times).unwrap_or_default();
+            return cx.rules.evenings.end_evening(self, cx, act);
         }
 
         // Requests open even if a limit keeps something from coming back. The clear can then be
@@ -252,11 +237,20 @@ impl Evenings {
             events.extend(restored);
         }
 
-        // The room may have been paused during the silence, such as by a host that quit.
-        if is_over && cx.level >= FeatureLevel::CONTROLS && !cx.rooms[code].is_playing() {
-            events.push(cx.append(self, code, EventKind::Played, by, times));
+        if is_over {
+            events.extend(cx.rules.evenings.play_on(self, cx, act));
         }
         events
+    }
+
+    /// Resumes a room that was paused during the silence, such as by a host that quit.
+    pub(in crate::shard) fn play_on(
+        &mut self,
+        cx: &mut dyn Context,
+        act: Act<'_>,
+    ) -> Option<Event> {
+        let is_paused = !cx.rooms[act.code].is_playing();
+        is_paused.then(|| cx.append(self, act.code, EventKind::Played, act.by, act.times))
     }
 
     /// Empties the queue of a room whose evening is over.

@@ -16,11 +16,9 @@ use crate::author::{Author, User};
 use crate::convert::{Malformed, instant};
 use crate::event::{Entry, Event, EventKind};
 use crate::ids::{EntryId, PersonId, Revision, RoomCode};
-use crate::level::FeatureLevel;
 use crate::library::SourceId;
-use crate::room::Room;
 use crate::rules::MemberChange;
-use crate::shard::{Core, Times};
+use crate::shard::Core;
 use crate::time::SharedTime;
 use crate::wire::log::v1 as log;
 
@@ -32,7 +30,7 @@ pub(in crate::shard) enum Recheck {
     All,
 }
 
-/// What the guests of each room may see. It is empty below [`FeatureLevel::HOUSEHOLD`].
+/// What the guests of each room may see.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct GuestAccess(OrdMap<RoomCode, RoomGuests>);
 
@@ -56,10 +54,6 @@ struct Arrival {
 }
 
 impl Feature for GuestAccess {
-    fn stored_since(&self) -> FeatureLevel {
-        FeatureLevel::HOUSEHOLD
-    }
-
     fn write(&self, snapshot: &mut log::ShardSnapshot) {
         // The wire format calls the record of a room's guests a party.
         snapshot.parties = self.to_wire();
@@ -90,15 +84,6 @@ impl Feature for GuestAccess {
 }
 
 impl GuestAccess {
-    /// Runs when the level reaches [`FeatureLevel::HOUSEHOLD`]. It is not known when earlier guests
-    /// came, so they count as arriving now.
-    pub(in crate::shard) fn record_members(&mut self, core: &Core, room: &Room, times: Times) {
-        let at = times.without_lead().effective_in(room);
-        for (member, _) in room.members() {
-            self.record_arrival(core, room.code(), member, at);
-        }
-    }
-
     /// Records or erases a guest's arrival after an event that the room has just applied.
     pub(in crate::shard) fn follow_arrivals(
         &mut self,
@@ -106,10 +91,6 @@ impl GuestAccess {
         code: &RoomCode,
         event: &Event,
     ) {
-        if !core.has_household_rules() {
-            return;
-        }
-
         match &event.kind {
             EventKind::MemberChanged { person, change: MemberChange::Role(_) } => {
                 self.record_arrival(core, code, person, event.effective_at);
@@ -136,11 +117,10 @@ impl GuestAccess {
     }
 
     /// The song that an invite may reveal: the one that plays, unless it is from a source that is
-    /// not meant for guests. Below [`FeatureLevel::HOUSEHOLD`] the state does not record what
-    /// guests may see, and no song is revealed.
+    /// not meant for guests.
     pub fn song_for_invite(&self, core: &Core, code: &RoomCode, now: SharedTime) -> Option<Entry> {
         let sounding = core.room(code)?.at(now);
-        if !sounding.playing || !core.has_household_rules() {
+        if !sounding.playing {
             return None;
         }
 
@@ -162,7 +142,13 @@ impl GuestAccess {
     }
 
     /// Does nothing unless the person is a guest who has no arrival in this room yet.
-    fn record_arrival(&mut self, core: &Core, code: &RoomCode, person: &Author, at: SharedTime) {
+    pub(in crate::shard) fn record_arrival(
+        &mut self,
+        core: &Core,
+        code: &RoomCode,
+        person: &Author,
+        at: SharedTime,
+    ) {
         let Some(id) = person.id() else { return };
         if !core.is_guest(id) || self.arrival(core, Some(id), code).is_some() {
             return;

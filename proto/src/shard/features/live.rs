@@ -7,7 +7,7 @@
 mod clip;
 mod context;
 mod resume;
-mod settle;
+pub(in crate::shard) mod settle;
 
 use std::sync::Arc;
 
@@ -25,7 +25,6 @@ use crate::denial::Denial;
 use crate::error_code::ErrorCode;
 use crate::event::{Event, EventKind};
 use crate::ids::{DeviceId, EntryId, RoomCode, check_text, check_user_name};
-use crate::level::FeatureLevel;
 use crate::live::{self, Change, Kind, Live, Station, chunk};
 use crate::people;
 use crate::phrase;
@@ -44,10 +43,6 @@ use log::change_live::Kind as Asked;
 pub struct LiveRooms(OrdMap<RoomCode, log::StoredLive>);
 
 impl Feature for LiveRooms {
-    fn stored_since(&self) -> FeatureLevel {
-        FeatureLevel::LIVE
-    }
-
     fn write(&self, snapshot: &mut log::ShardSnapshot) {
         snapshot.live = self.0.values().cloned().collect();
     }
@@ -289,7 +284,7 @@ impl LiveRooms {
         let failed = log::FailedLive {
             name: live.name.clone(),
             problem: problem.english,
-            problem_phrase: problem.phrase.to_stored(core.level),
+            problem_phrase: core.rules.storage.stored_phrase(&problem.phrase),
             at: act.times.stamp.0,
         };
         self.edit_live(core, act.code, |stored| stored.failed = Some(failed));
@@ -345,19 +340,4 @@ pub(in crate::shard) fn command_live(
 
 fn append_live(cx: &mut dyn Rooms, change: Change, live: Live, act: Act<'_>) -> Event {
     cx.append(act.code, EventKind::of_live(change, live), act.by, act.times)
-}
-
-/// The level that a change needs.
-pub(in crate::shard) fn level(change: &log::ChangeLive) -> FeatureLevel {
-    match change.kind {
-        Some(Asked::PlayClip(_)) => FeatureLevel::DOORBELL,
-        None
-        | Some(
-            Asked::Start(_)
-            | Asked::End(_)
-            | Asked::SenderGone(_)
-            | Asked::Failed(_)
-            | Asked::EndInterruption(_),
-        ) => FeatureLevel::LIVE,
-    }
 }

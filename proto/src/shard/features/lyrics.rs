@@ -7,7 +7,6 @@ use std::sync::Arc;
 use super::TrackTable;
 use crate::convert::{self, Malformed};
 use crate::ids::TrackId;
-use crate::level::FeatureLevel;
 use crate::library::{ATTACHED_LYRICS, LOOKED_UP_LYRICS, SOURCE_LYRICS};
 use crate::limits::DERIVED_MAX;
 use crate::shard::{Applied, Outcome};
@@ -19,11 +18,6 @@ impl Derived {
     pub fn is_lyrics(&self) -> bool {
         [ATTACHED_LYRICS, SOURCE_LYRICS, LOOKED_UP_LYRICS].contains(&self.name.as_str())
     }
-}
-
-/// The level that a change needs.
-pub(in crate::shard) fn level(set: &log::SetLyrics) -> FeatureLevel {
-    if set.name == LOOKED_UP_LYRICS { FeatureLevel::LYRICS_LOOKUP } else { FeatureLevel::LIBRARY }
 }
 
 /// Sets or removes one kind of a track's lyrics. The outcome is the track, so that every node

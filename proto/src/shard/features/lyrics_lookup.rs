@@ -10,7 +10,6 @@ use crate::command::Rejection;
 use crate::convert::Malformed;
 use crate::denial::Denial;
 use crate::ids::TrackId;
-use crate::level::FeatureLevel;
 use crate::library::LOOKED_UP_LYRICS;
 use crate::limits::TRACKS_MAX;
 use crate::shard::answers::Proposal;
@@ -37,10 +36,6 @@ pub struct LyricsLookup {
 }
 
 impl Feature for LyricsLookup {
-    fn stored_since(&self) -> FeatureLevel {
-        FeatureLevel::LYRICS_LOOKUP
-    }
-
     fn write(&self, snapshot: &mut log::ShardSnapshot) {
         snapshot.lyrics_lookup = (*self != Self::default()).then(|| log::LyricsLookupSnapshot {
             is_enabled: self.is_enabled,

@@ -5,18 +5,18 @@
 //! the present: see [`RoomOrders::order_at`].
 
 mod adopt;
-mod albums;
+pub(in crate::shard) mod albums;
 mod announcements;
-mod changes;
-mod commands;
+pub(in crate::shard) mod changes;
+pub(in crate::shard) mod commands;
 mod context;
 mod dropped;
-mod earlier;
-mod entries;
+pub(in crate::shard) mod earlier;
+pub(in crate::shard) mod entries;
 mod interruptions;
 mod removed;
-mod requests;
-mod songs;
+pub(in crate::shard) mod requests;
+pub(in crate::shard) mod songs;
 
 use std::collections::BTreeSet;
 
@@ -30,7 +30,6 @@ use crate::command::Rejection;
 use crate::convert::Malformed;
 use crate::event::{Entry, Event, EventKind, Repeat, Replacement};
 use crate::ids::{EntryId, RoomCode};
-use crate::level::FeatureLevel;
 use crate::limits::HISTORY_ENTRIES_MAX;
 use crate::order::{Order, Orders, Row, RowId};
 use crate::room::Room;
@@ -51,10 +50,6 @@ pub struct RoomOrders {
 }
 
 impl Feature for RoomOrders {
-    fn stored_since(&self) -> FeatureLevel {
-        FeatureLevel::LIBRARY
-    }
-
     fn write(&self, snapshot: &mut log::ShardSnapshot) {
         if let Some(library) = &mut snapshot.library {
             library.orders = self.current.to_wire();
@@ -73,9 +68,9 @@ impl Feature for RoomOrders {
     }
 
     fn rename_or_forget(&mut self, was: &Author, now: &Author, upkeep: &mut Upkeep<'_>) {
-        let keeps_songs = upkeep.level >= FeatureLevel::RESUME;
+        let forget = |order: &mut Order| upkeep.rules.orders.appoint_stand_in(order, was);
         for table in self.tables() {
-            table.rename(was, now, keeps_songs);
+            table.rename(was, now, forget);
         }
     }
 
@@ -106,14 +101,13 @@ impl RoomOrders {
         if stored.is_some() {
             advance(view, &mut order, room, time);
             order.settle();
-        } else if room.repeat() != Repeat::Off && requires_order(view.core, code) {
+        } else if room.repeat() != Repeat::Off && view.rules.orders.requires_order(view.core, code)
+        {
             // A queue that repeats has counted no turns.
             order.begin_turns();
         }
 
-        if view.level >= FeatureLevel::TRUST {
-            order.mark_automatic();
-        }
+        view.rules.orders.mark_automatic(&mut order);
         Some(order)
     }
 
@@ -146,7 +140,7 @@ impl RoomOrders {
     fn order_for(&self, view: View<'_>, act: Act<'_>) -> Result<Order, Rejection> {
         let order = self.order_at(view, act.code, act.times.audible);
         let mut order = order.ok_or_else(|| Rejection::RoomUnknown(act.code.clone()))?;
-        order.has_controls = view.has_controls();
+        view.rules.orders.enable_controls(&mut order);
         Ok(order)
     }
 
@@ -187,10 +181,8 @@ impl RoomOrders {
                     row.upvotes.remove(person);
                 }
             }
-            EventKind::Configured(Setting::Switch(Switch::FairTurns, true))
-                if view.has_controls() =>
-            {
-                order.begin_turns();
+            EventKind::Configured(Setting::Switch(Switch::FairTurns, true)) => {
+                view.rules.orders.begin_turns(&mut order);
             }
             EventKind::WentBack { entry } => follow_going_back(view.core, &mut order, room, *entry),
             _ => {}
@@ -211,7 +203,7 @@ impl RoomOrders {
 
         // A room may be listed several times. It is settled once, after its last events.
         for (code, events) in applied.events.iter_mut().rev() {
-            if self.stored_order(code).is_none() && !requires_order(cx, code) {
+            if self.stored_order(code).is_none() && !cx.rules.orders.requires_order(cx, code) {
                 continue;
             }
 
@@ -252,9 +244,13 @@ impl RoomOrders {
 
 /// Whether a room needs an order because it has fair turns. A queue without an order takes turns by
 /// rules of its own. Listeners apply those rules too, so they cannot change.
-fn requires_order(core: &Core, code: &RoomCode) -> bool {
-    core.has_controls()
-        && core.room(code).is_some_and(|room| room.settings().is_on(Switch::FairTurns))
+pub(in crate::shard) fn requires_order(core: &Core, code: &RoomCode) -> bool {
+    core.room(code).is_some_and(|room| takes_turns(room))
+}
+
+/// Whether a song of the library joins a room as a request that waits for its turn.
+pub(in crate::shard) fn takes_turns(room: &Room) -> bool {
+    room.settings().is_on(Switch::FairTurns)
 }
 
 /// Adds the entry of a radio or of autoplay to an order.
@@ -325,36 +321,4 @@ fn advance(view: View<'_>, order: &mut Order, room: &Room, time: SharedTime) {
     let rows = rows.iter().cycle().skip(ended % rows.len());
     let queue = room.queue_at(time).into_iter().zip(rows);
     order.entries = queue.filter_map(|(entry, row)| Some((entry.id, (*row)?))).collect();
-}
-
-/// The level that a change needs.
-pub(in crate::shard) fn level(change: &log::ChangeOrder) -> FeatureLevel {
-    use log::change_order::Kind;
-    match &change.kind {
-        _ if change.undoes != 0 => FeatureLevel::CONTROLS,
-        Some(Kind::Move(moved)) if moved.unpin => FeatureLevel::CONTROLS,
-        Some(Kind::StartList(start)) => {
-            let is_arranged = start.plan.as_ref().is_some_and(|plan| plan.arrangement.is_some());
-            if is_arranged { FeatureLevel::DAILY } else { FeatureLevel::LISTS }
-        }
-        Some(Kind::UndoList(_)) => FeatureLevel::CONTROLS,
-        Some(Kind::RemoveRequests(_)) => FeatureLevel::PARTY,
-        None
-        | Some(
-            Kind::RequestSongs(_)
-            | Kind::Fill(_)
-            | Kind::Play(_)
-            | Kind::Remove(_)
-            | Kind::Move(_)
-            | Kind::Next(_)
-            | Kind::Upvote(_)
-            | Kind::WithdrawUpvote(_)
-            | Kind::RemoveGroup(_)
-            | Kind::Shuffle(_)
-            | Kind::UndoClear(_)
-            | Kind::WithdrawVote(_)
-            | Kind::EndList(_)
-            | Kind::Restore(_),
-        ) => FeatureLevel::LISTS,
-    }
 }

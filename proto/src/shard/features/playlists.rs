@@ -2,8 +2,8 @@
 
 mod access;
 mod context;
-mod entries;
-mod imports;
+pub(in crate::shard) mod entries;
+pub(in crate::shard) mod imports;
 mod inbox;
 mod invitations;
 mod likes;
@@ -26,7 +26,6 @@ use crate::command::Rejection;
 use crate::convert::Malformed;
 use crate::denial::Denial;
 use crate::error_code::ErrorCode;
-use crate::level::FeatureLevel;
 use crate::library::{PlaylistId, Viewer};
 use crate::people;
 use crate::playlists::{Mark, PLAYLISTS_MAX, Playlists, RECORDS_MAX};
@@ -38,7 +37,7 @@ use log::playlist_change::Kind;
 
 /// Who changes which playlist, and when.
 #[derive(Clone)]
-struct Edit {
+pub(in crate::shard) struct Edit {
     id: PlaylistId,
     user: User,
     viewer: Viewer,
@@ -67,14 +66,8 @@ impl Encode for Report {
 }
 
 impl Feature for Playlists {
-    fn stored_since(&self) -> FeatureLevel {
-        FeatureLevel::LIBRARY
-    }
-
     fn write(&self, snapshot: &mut log::ShardSnapshot) {
-        if FeatureLevel(snapshot.level) >= FeatureLevel::LIBRARY {
-            snapshot.playlists = Some(self.to_wire());
-        }
+        snapshot.playlists = Some(self.to_wire());
     }
 
     /// The shard calls [`Self::hold_songs`] afterwards.
@@ -161,7 +154,7 @@ impl Playlists {
             Kind::Add(add) => self.add_entries(cx, add, edit).map(Report::Edited),
             Kind::Remove(remove) => self.remove_entries(cx, remove, edit).map(counted),
             Kind::Move(reorder) => self.move_entries(cx, reorder, edit).map(counted),
-            Kind::Like(likes) => self.set_likes(cx, likes, edit).map(counted),
+            Kind::Like(likes) => cx.rules.playlists.set_likes(self, cx, likes, edit).map(counted),
             Kind::Rate(set) => self.rate(cx, set, edit).map(done),
             Kind::ImportRatings(batch) => self.import_ratings(cx, batch, edit).map(Report::Unknown),
             Kind::Mirror(mirror) => self.mirror_playlist(cx, mirror, edit).map(done),
@@ -264,35 +257,4 @@ fn expect_at_most(count: usize, limit: usize, what: &'static str) -> Result<(), 
 
 fn invalid(message: impl Into<String>) -> Rejection {
     Rejection::for_programs(ErrorCode::Invalid, message)
-}
-
-/// The level that a change needs.
-pub(in crate::shard) fn level(change: &log::PlaylistChange) -> FeatureLevel {
-    match &change.kind {
-        None
-        | Some(
-            Kind::Create(_)
-            | Kind::Configure(_)
-            | Kind::SavePlayQueue(_)
-            | Kind::Delete(_)
-            | Kind::Add(_)
-            | Kind::Remove(_)
-            | Kind::Move(_)
-            | Kind::Like(_)
-            | Kind::Mirror(_),
-        ) => FeatureLevel::LIBRARY,
-        Some(Kind::Rate(_) | Kind::ImportRatings(_)) => FeatureLevel::HOUSEHOLD,
-        Some(Kind::Social(social)) => social_level(social),
-        Some(Kind::SaveSmart(_)) => FeatureLevel::COLLECTION,
-        Some(Kind::Restore(_) | Kind::Erase(_)) => FeatureLevel::TRASH,
-    }
-}
-
-fn social_level(change: &log::SocialChange) -> FeatureLevel {
-    use log::social_change::Kind;
-    match change.kind {
-        None | Some(Kind::MarkRead(_) | Kind::Invite(_) | Kind::Answer(_) | Kind::Restrict(_)) => {
-            FeatureLevel::DAILY
-        }
-    }
 }

@@ -13,7 +13,6 @@ use crate::convert::Malformed;
 use crate::denial::Denial;
 use crate::error_code::ErrorCode;
 use crate::ids::{EntryId, RoomCode, TrackId};
-use crate::level::FeatureLevel;
 use crate::library::{Item, ItemId};
 use crate::limits::PIECES_MAX;
 use crate::plays::{BATCH_SPANS_MAX, BatchId, COUNTS_AFTER_MS, Play, Plays, key_of};
@@ -58,18 +57,14 @@ pub(in crate::shard) trait Context: Deref<Target = Core> {
 }
 
 impl Feature for Plays {
-    fn stored_since(&self) -> FeatureLevel {
-        FeatureLevel::LIBRARY
-    }
-
     fn write(&self, snapshot: &mut log::ShardSnapshot) {
-        if FeatureLevel(snapshot.level) >= FeatureLevel::LIBRARY {
-            snapshot.plays = Some(self.to_wire());
-        }
+        snapshot.plays = Some(self.to_wire());
     }
 
     fn read(&mut self, snapshot: &log::ShardSnapshot, _: &mut Upkeep<'_>) -> Result<(), Malformed> {
-        *self = Self::from_wire(snapshot.plays.as_ref().unwrap_or(&Default::default()))?;
+        if let Some(stored) = &snapshot.plays {
+            *self = Self::from_wire(stored)?;
+        }
         Ok(())
     }
 
@@ -186,7 +181,7 @@ impl Plays {
                 let age_secs = (now.as_millis() - span.start) / 1000;
                 let at_unix = record.now_unix.saturating_sub(age_secs);
                 let play = Play::new(first_entry.0, item, at_unix.clamp(0, u32::MAX.into()) as u32);
-                let play = with_report_time(cx, play, record.now_unix);
+                let play = cx.rules.playback.with_report_time(play, record.now_unix);
                 self.add_heard_span(cx, &code, &key, play, span);
             }
         }
@@ -245,7 +240,11 @@ impl Plays {
         // A song that the sender may not use is ignored.
         let plays = report.plays.iter().filter_map(|claim| {
             let item = cx.view().item_for(&viewer, ItemId::parse(&claim.id)?).ok()?;
-            Some(with_report_time(cx, reported(claim, item, report.now_unix), report.now_unix))
+            Some(
+                cx.rules
+                    .playback
+                    .with_report_time(reported(claim, item, report.now_unix), report.now_unix),
+            )
         });
         let plays: Vec<Play> = plays.collect();
 
@@ -317,9 +316,9 @@ fn describe_upload(cx: &mut dyn Context, tags: log::DescribeUpload) -> Result<()
 
 /// Adds the time of its report to a play that was reported late. The daily cap of a royalty report
 /// needs that, since a device may claim any date.
-fn with_report_time(core: &Core, play: Play, now_unix: i64) -> Play {
+pub(in crate::shard) fn with_report_time(play: Play, now_unix: i64) -> Play {
     let is_late = now_unix.saturating_sub(play.at_unix.into()) > ON_TIME_SECS;
-    if !is_late || core.level < FeatureLevel::COLLECTION {
+    if !is_late {
         return play;
     }
     Play { reported_unix: now_unix.try_into().unwrap_or(u32::MAX), ..play }
@@ -387,23 +386,4 @@ fn sounded(room: &Room, claim: &wire::HeardSpan, now: SharedTime) -> Vec<Range<i
 
     parts.retain(|part| !part.is_empty());
     parts
-}
-
-/// The level that a change needs.
-pub(in crate::shard) fn level(change: &log::PlaysChange) -> FeatureLevel {
-    // A borrowed speaker reports plays for its borrower.
-    if change.caller.as_ref().is_some_and(|caller| !caller.borrower.is_empty()) {
-        return FeatureLevel::HOUSE;
-    }
-    match change.kind {
-        None
-        | Some(
-            Kind::Record(_)
-            | Kind::Privacy(_)
-            | Kind::Fold(_)
-            | Kind::Describe(_)
-            | Kind::Report(_)
-            | Kind::SetLease(_),
-        ) => FeatureLevel::LIBRARY,
-    }
 }

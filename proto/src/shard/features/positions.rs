@@ -12,8 +12,8 @@ use crate::denial::Denial;
 use crate::error_code::ErrorCode;
 use crate::event::{Event, EventKind};
 use crate::ids::{EntryId, RoomCode};
-use crate::level::FeatureLevel;
 use crate::library::{Item, ItemId, Positions};
+use crate::room::Room;
 use crate::shard::answers::Proposal;
 use crate::shard::{Core, Times};
 use crate::time::{Flicks, SharedTime};
@@ -36,10 +36,6 @@ pub(in crate::shard) trait Context: Rooms {
 }
 
 impl Feature for Positions {
-    fn stored_since(&self) -> FeatureLevel {
-        FeatureLevel::LIBRARY
-    }
-
     fn write(&self, snapshot: &mut log::ShardSnapshot) {
         if let Some(library) = &mut snapshot.library {
             library.positions = self.to_wire();
@@ -174,7 +170,7 @@ pub(in crate::shard) fn append_command(
     if current != previous {
         // After *Previous*, the song that was playing is waiting again, and needs its position too.
         for entry in previous.into_iter().chain(current) {
-            events.extend(return_to_position(cx, code, entry, by, times));
+            events.extend(cx.rules.playback.return_to_position(cx, code, entry, by, times));
         }
     }
     events
@@ -194,7 +190,7 @@ pub(in crate::shard) fn return_to_position(
     by: &Author,
     times: Times,
 ) -> Option<Event> {
-    if cx.level < FeatureLevel::RESUME || cx.library.spoken().next().is_none() {
+    if cx.library.spoken().next().is_none() {
         return None;
     }
 
@@ -250,7 +246,7 @@ pub(in crate::shard) fn resume_entry(
     let id = ItemId(asked.item);
 
     let saved = cx.library.positions.get(&person, id);
-    let start = saved.and_then(|saved| imminent_start(cx, saved, times.audible));
+    let start = saved.and_then(|saved| cx.rules.playback.imminent_start(cx, saved, times.audible));
     let times = Times { audible: start.unwrap_or(times.audible), ..times };
 
     if let Some((code, event)) = resume(cx, &person, id, times) {
@@ -281,31 +277,29 @@ fn resume(
     let entry = EntryId(saved.entry);
     let by = room.entry(entry)?.added_by.clone();
     let position = Flicks::from_millis(saved.position_ms.into());
-    let is_there = room.at(times.effective_in(room)).position == position;
-    if is_there && cx.level >= FeatureLevel::RESUME {
+    if cx.rules.playback.is_at(room, position, times) {
         return None;
     }
 
     // The room refuses the seek if the entry is no longer current, and then there is nothing to do.
     let seek = Command::Seek { entry, position };
     let song_to_enqueue = None;
-    let kind =
-        room.judge(cx.level, &seek, &by, song_to_enqueue, times.effective_in(room)).ok()??;
+    let kind = room.judge_phrased(&seek, &by, song_to_enqueue, times.effective_in(room)).ok()??;
     let event = cx.append(&code, kind, &by, times);
     Some((code, event))
 }
 
+pub(in crate::shard) fn is_at(room: &Room, position: Flicks, times: Times) -> bool {
+    room.at(times.effective_in(room)).position == position
+}
+
 /// The time at which the entry of a saved position follows the current song, if that is within
 /// [`RESUME_LEAD`].
-fn imminent_start(
+pub(in crate::shard) fn imminent_start(
     core: &Core,
     position: &log::StoredPosition,
     now: SharedTime,
 ) -> Option<SharedTime> {
-    if core.level < FeatureLevel::CONTROLS {
-        return None;
-    }
-
     let room = core.room(&RoomCode::parse(&position.room).ok()?)?;
     let start = room.at(now.max(room.last_effective())).until?;
     let is_next = || room.at(start).entry.is_some_and(|entry| entry.id.0 == position.entry);
@@ -338,11 +332,7 @@ fn position_set_by(
     let saved = core.library.positions.position_in(core, by, item);
     let has_resumed =
         saved.is_none_or(|saved| saved.entry != entry.id.0 || saved.room != code.as_str());
-    let leaves = match kind {
-        EventKind::Skipped { .. } | EventKind::Jumped { .. } => true,
-        EventKind::WentBack { .. } => core.level >= FeatureLevel::RESUME,
-        _ => false,
-    };
+    let leaves = core.rules.playback.leaves_entry(kind);
     let stops = leaves || matches!(kind, EventKind::Paused { .. });
 
     let at = match kind {
@@ -358,6 +348,13 @@ fn position_set_by(
     let position_ms = ((at.as_nanos() + 500_000) / 1_000_000) as u32;
     // Commands carry no date.
     Some(updated_position(core, by, item, position_ms, item.added_unix, times))
+}
+
+pub(in crate::shard) fn leaves_entry(kind: &EventKind) -> bool {
+    matches!(
+        kind,
+        EventKind::Skipped { .. } | EventKind::Jumped { .. } | EventKind::WentBack { .. }
+    )
 }
 
 /// A person's position in an item after it has changed to `position_ms`. The result is not stored
@@ -397,9 +394,7 @@ fn equivalent_items(core: &Core, item: &Item) -> Vec<ItemId> {
         Some(track) => library.items_of(track).map(|other| other.id).collect(),
         None => vec![item.id],
     };
-    if core.level >= FeatureLevel::RECORDINGS {
-        let replaced = library.relatives(item).into_iter().filter(|other| library.is_gone(other));
-        ids.extend(replaced.map(|other| other.id));
-    }
+    let relatives = core.rules.library.relatives(library, item).into_iter();
+    ids.extend(relatives.filter(|other| library.is_gone(other)).map(|other| other.id));
     ids
 }

@@ -17,7 +17,6 @@ use super::{Feature, Upkeep};
 use crate::author::{Author, User};
 use crate::convert::Malformed;
 use crate::ids::{EntryId, RoomCode};
-use crate::level::FeatureLevel;
 use crate::library::Selection;
 use crate::library::radio::{Radio, Station};
 use crate::phrase::titles;
@@ -27,10 +26,6 @@ use crate::time::SharedTime;
 use crate::wire::log::v1 as log;
 
 impl Feature for Radio {
-    fn stored_since(&self) -> FeatureLevel {
-        FeatureLevel::LIBRARY
-    }
-
     fn write(&self, snapshot: &mut log::ShardSnapshot) {
         if let Some(library) = &mut snapshot.library {
             library.radio = self.to_wire();
@@ -93,7 +88,7 @@ impl Radio {
     }
 
     /// Keeps the phrase of a new note, and forgets those of the notes that are gone.
-    fn add_reason(&mut self, room: &Room, reason: log::StoredReason) {
+    pub(in crate::shard) fn add_reason(&mut self, room: &Room, reason: log::StoredReason) {
         let reasons = &mut self.room_mut(room.code()).reasons;
         reasons.retain(|old| old.note != reason.note && room.has_note(&old.note));
         reasons.push(reason);

@@ -10,7 +10,6 @@ use crate::command::Rejection;
 use crate::convert::Malformed;
 use crate::denial::Denial;
 use crate::ids::{PersonId, RoomCode};
-use crate::level::FeatureLevel;
 use crate::library::{AccountRegions, ItemId, Regions, Source, SourceId};
 use crate::people::Kind;
 use crate::reject;
@@ -41,10 +40,6 @@ pub(in crate::shard) trait Context: Deref<Target = Core> {
 }
 
 impl Feature for AccountRegions {
-    fn stored_since(&self) -> FeatureLevel {
-        FeatureLevel::LIBRARY
-    }
-
     fn write(&self, snapshot: &mut log::ShardSnapshot) {
         if let Some(library) = &mut snapshot.library {
             library.account_regions = self.to_wire();

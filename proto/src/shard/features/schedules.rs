@@ -4,14 +4,14 @@
 //! occurrences are due, and proposes them. Each occurrence is one log entry, which both performs
 //! the action and marks it as done.
 
-mod alarms;
+pub(in crate::shard) mod alarms;
 mod clips;
 mod context;
-mod firing;
+pub(in crate::shard) mod firing;
 mod misses;
-mod open_start;
+pub(in crate::shard) mod open_start;
 mod ringing;
-mod speakers;
+pub(in crate::shard) mod speakers;
 mod times;
 mod warnings;
 
@@ -31,7 +31,6 @@ use crate::denial::Denial;
 use crate::error_code::ErrorCode;
 use crate::event::{Event, EventKind};
 use crate::ids::{RoomCode, TrackId, check_text, check_user_name};
-use crate::level::FeatureLevel;
 use crate::rules::Role;
 use crate::shard::answers::Proposal;
 use crate::shard::{Applied, Core, Outcome};
@@ -48,10 +47,6 @@ const ALL_ITEMS_MAX: usize = 10_000;
 pub struct Schedules(OrdMap<RoomCode, Arc<StoredSchedule>>);
 
 impl Feature for Schedules {
-    fn stored_since(&self) -> FeatureLevel {
-        FeatureLevel::HOUSE
-    }
-
     fn write(&self, snapshot: &mut log::ShardSnapshot) {
         snapshot.schedules = self.iter().map(|(_, schedule)| schedule.clone()).collect();
     }
@@ -314,24 +309,4 @@ fn mentions(schedule: &StoredSchedule, person: &str) -> bool {
 fn unknown(id: u64) -> Rejection {
     let message = format!("this room's schedule has no number {id}; `jam schedule` lists them");
     Rejection::other(ErrorCode::ItemUnknown, message)
-}
-
-/// The level that a change needs.
-pub(in crate::shard) fn level(change: &log::ChangeSchedule) -> FeatureLevel {
-    match &change.kind {
-        Some(Kind::StopAlarm(_) | Kind::SnoozeAlarm(_)) => FeatureLevel::SNOOZE,
-        Some(Kind::SaveTime(time)) if time.once => FeatureLevel::SNOOZE,
-        Some(Kind::FollowStart(_)) => FeatureLevel::ALARMS,
-        Some(Kind::Fire(fire)) if fire.is_deserted => FeatureLevel::ALARMS,
-        None
-        | Some(
-            Kind::SaveTime(_)
-            | Kind::SaveClip(_)
-            | Kind::Remove(_)
-            | Kind::Dismiss(_)
-            | Kind::WallText(_)
-            | Kind::Fire(_)
-            | Kind::PlayDueClip(_),
-        ) => FeatureLevel::HOUSE,
-    }
 }

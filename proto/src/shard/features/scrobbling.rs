@@ -7,7 +7,6 @@ use crate::author::{Author, User};
 use crate::command::Rejection;
 use crate::convert::Malformed;
 use crate::denial::Denial;
-use crate::level::FeatureLevel;
 use crate::library::ItemId;
 use crate::plays::Play;
 use crate::plays::scrobbling::{self, Scrobbler, Scrobbling};
@@ -17,10 +16,6 @@ use crate::wire::log::v1 as log;
 use log::scrobbling_change::Kind;
 
 impl Feature for Scrobbling {
-    fn stored_since(&self) -> FeatureLevel {
-        FeatureLevel::COLLECTION
-    }
-
     fn write(&self, snapshot: &mut log::ShardSnapshot) {
         snapshot.scrobbling = self.to_wire();
     }
@@ -134,13 +129,4 @@ fn exported(scrobbler: &Scrobbler) -> Value {
         ("dropped", Value::Unsigned(shown.dropped)),
         ("waiting_plays", Value::list(waiting)),
     ])
-}
-
-/// The level that a change needs.
-pub(in crate::shard) fn level(change: &log::ScrobblingChange) -> FeatureLevel {
-    match change.kind {
-        None | Some(Kind::Add(_) | Kind::Remove(_) | Kind::SetLastfmKey(_) | Kind::Settle(_)) => {
-            FeatureLevel::COLLECTION
-        }
-    }
 }

@@ -5,11 +5,11 @@
 //! the sound on to another system, and plays a room of its own while it is sent no other one.
 
 mod context;
-mod handoffs;
+pub(in crate::shard) mod handoffs;
 mod house;
 mod namesakes;
-mod personal;
-mod sleep;
+pub(in crate::shard) mod personal;
+pub(in crate::shard) mod sleep;
 
 pub(in crate::shard) use self::context::Context;
 pub(in crate::shard) use self::house::HouseCall;
@@ -22,7 +22,6 @@ use crate::convert::Malformed;
 use crate::denial::Denial;
 use crate::error_code::ErrorCode;
 use crate::ids::{DeviceId, PersonId, RoomCode, check_text};
-use crate::level::FeatureLevel;
 use crate::limits::USER_NAME_BYTES_MAX;
 use crate::shard::answers::{Proposal, Sender};
 use crate::shard::{Applied, Core, Times};
@@ -51,18 +50,14 @@ impl Edit<'_> {
 }
 
 impl Feature for Speakers {
-    fn stored_since(&self) -> FeatureLevel {
-        FeatureLevel::LIBRARY
-    }
-
     fn write(&self, snapshot: &mut log::ShardSnapshot) {
-        if FeatureLevel(snapshot.level) >= FeatureLevel::LIBRARY {
-            snapshot.speakers = Some(self.to_wire());
-        }
+        snapshot.speakers = Some(self.to_wire());
     }
 
     fn read(&mut self, snapshot: &log::ShardSnapshot, _: &mut Upkeep<'_>) -> Result<(), Malformed> {
-        *self = Self::from_wire(snapshot.speakers.as_ref().unwrap_or(&Default::default()))?;
+        if let Some(stored) = &snapshot.speakers {
+            *self = Self::from_wire(stored)?;
+        }
         Ok(())
     }
 
@@ -211,9 +206,9 @@ impl Speakers {
             }
             Kind::Detach(id) => account.speakers.retain(|speaker| speaker.id != *id),
             Kind::Send(send) => self.send(cx, person, &mut account, send)?,
-            Kind::Take(take) => self.take(cx.level, &mut account, take, now_ms)?,
-            Kind::Adjust(change) => handoffs::adjust(cx.level, &mut account, change, now_ms)?,
-            Kind::Drop(drop) => handoffs::remove_dead(cx.level, &mut account, &drop.speaker),
+            Kind::Take(take) => self.take(cx, &mut account, take, now_ms)?,
+            Kind::Adjust(change) => handoffs::adjust(cx, &mut account, change, now_ms)?,
+            Kind::Drop(drop) => handoffs::remove_dead(cx, &mut account, &drop.speaker),
             // A rewind changes only the personal room, which `store_speakers` does. The others
             // never get here.
             Kind::Rewind(_) | Kind::SetCap(_) | Kind::OpenRoom(_) | Kind::Share(_) => {}
@@ -305,7 +300,7 @@ fn new_speaker(
         at_ms: now_ms,
         volume: checked_volume(attach.volume)?,
         muted: attach.muted,
-        stays_silent: attach.stays_silent && core.level >= FeatureLevel::SCHEDULED,
+        stays_silent: core.rules.speakers.stays_silent(attach),
         ..Default::default()
     })
 }
@@ -316,30 +311,4 @@ fn checked_volume(volume: u32) -> Result<u32, Malformed> {
         return Err(Malformed::OutOfRange { what: "a volume", range, got: volume.into() });
     }
     Ok(volume)
-}
-
-/// The level that a change needs.
-pub(in crate::shard) fn level(change: &log::SpeakersChange) -> FeatureLevel {
-    let by_kind = match &change.kind {
-        Some(Kind::Adjust(adjust)) if adjust.local_title.is_some() || adjust.stop_local => {
-            FeatureLevel::LOCAL_PLAYBACK
-        }
-        Some(Kind::Share(_) | Kind::SetSleep(_) | Kind::EndSleep(_)) => FeatureLevel::HOUSE,
-        Some(Kind::Attach(attach)) if attach.is_house => FeatureLevel::HOUSE,
-        Some(Kind::Send(send)) if House::is_id(&send.speaker) => FeatureLevel::HOUSE,
-        Some(Kind::Adjust(adjust)) if House::is_id(&adjust.speaker) => FeatureLevel::HOUSE,
-        None
-        | Some(
-            Kind::OpenRoom(_)
-            | Kind::Attach(_)
-            | Kind::Detach(_)
-            | Kind::Send(_)
-            | Kind::Take(_)
-            | Kind::Adjust(_)
-            | Kind::SetCap(_)
-            | Kind::Drop(_)
-            | Kind::Rewind(_),
-        ) => FeatureLevel::LIBRARY,
-    };
-    if change.is_bridged { by_kind.max(FeatureLevel::CONTROLS) } else { by_kind }
 }

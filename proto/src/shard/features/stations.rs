@@ -14,7 +14,6 @@ use crate::convert::Malformed;
 use crate::denial::Denial;
 use crate::error_code::ErrorCode;
 use crate::ids::{check_text, check_user_name};
-use crate::level::FeatureLevel;
 use crate::live::{NAME_BYTES_MAX, URL_BYTES_MAX};
 use crate::people;
 use crate::reject;
@@ -36,10 +35,6 @@ const ALL_STATIONS_MAX: usize = 20_000;
 pub struct StationLists(OrdMap<String, Arc<SavedStations>>);
 
 impl Feature for StationLists {
-    fn stored_since(&self) -> FeatureLevel {
-        FeatureLevel::LIVE
-    }
-
     fn write(&self, snapshot: &mut log::ShardSnapshot) {
         snapshot.stations = self.0.values().map(|list| SavedStations::clone(list)).collect();
     }
@@ -190,11 +185,4 @@ fn check(station: &SavedStation) -> Result<(), Malformed> {
         check_text("a station's homepage", HOMEPAGE_BYTES_MAX, &station.homepage)?;
     }
     Ok(())
-}
-
-/// The level that a change needs.
-pub(in crate::shard) fn level(change: &log::ChangeStations) -> FeatureLevel {
-    match change.kind {
-        None | Some(Kind::Add(_) | Kind::Edit(_) | Kind::Remove(_)) => FeatureLevel::LIVE,
-    }
 }

@@ -18,7 +18,6 @@ use crate::command::Rejection;
 use crate::convert::Malformed;
 use crate::denial::Denial;
 use crate::ids::check_user_name;
-use crate::level::FeatureLevel;
 use crate::people;
 use crate::reject;
 use crate::shard::Core;
@@ -42,10 +41,6 @@ const ALL_RECORDS_MIB_MAX: usize = 64;
 pub struct Subscriptions(OrdMap<(String, u64), Arc<StoredSubscription>>);
 
 impl Feature for Subscriptions {
-    fn stored_since(&self) -> FeatureLevel {
-        FeatureLevel::SUBSCRIPTIONS
-    }
-
     fn write(&self, snapshot: &mut log::ShardSnapshot) {
         snapshot.subscriptions = self.all().map(|one| StoredSubscription::clone(one)).collect();
     }

@@ -14,7 +14,6 @@ use crate::command::Rejection;
 use crate::convert::Malformed;
 use crate::denial::Denial;
 use crate::ids::{RoomCode, check_text, check_user_name};
-use crate::level::FeatureLevel;
 use crate::reject;
 use crate::rules::Role;
 use crate::shard::Core;
@@ -38,10 +37,6 @@ const ALL_WISHES_MAX: usize = 20_000;
 pub struct WishLists(OrdMap<String, Arc<StoredWishList>>);
 
 impl Feature for WishLists {
-    fn stored_since(&self) -> FeatureLevel {
-        FeatureLevel::DAILY
-    }
-
     fn write(&self, snapshot: &mut log::ShardSnapshot) {
         snapshot.wishes = self.0.values().map(|list| StoredWishList::clone(list)).collect();
     }

@@ -61,7 +61,7 @@ impl<'a> View<'a> {
         for code in guest.rooms.keys().filter(lets_guest_search) {
             let Some(owner) = self.core.room(code).and_then(|room| room.owner()) else { continue };
             let owner_scope = self.core.own_scope(owner.id(), false);
-            let offered = self.guest_access.for_guests(self.core, owner_scope, code);
+            let offered = self.rules.people.for_guests(self, owner_scope, code);
             scope.sources.extend(offered.sources);
             scope.barred.retain(|id| offered.barred.contains(id));
         }

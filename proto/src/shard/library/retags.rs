@@ -7,7 +7,6 @@ use super::Catalog;
 use crate::author::Author;
 use crate::event::{Entry, EventKind};
 use crate::ids::{RoomCode, TrackId};
-use crate::level::FeatureLevel;
 use crate::library::{Item, ItemId};
 use crate::shard::features::Rooms as _;
 use crate::shard::{Applied, Times};
@@ -22,10 +21,6 @@ impl Catalog<'_> {
         applied: &mut Applied,
         change: impl FnOnce(&mut Self) -> T,
     ) -> T {
-        if self.core.level < FeatureLevel::CONTROLS {
-            return change(self);
-        }
-
         let mut provisional = BTreeMap::<ItemId, Vec<TrackId>>::new();
         for (track, item) in &self.core.library.provisional {
             provisional.entry(*item).or_default().push(*track);
@@ -51,7 +46,10 @@ impl Catalog<'_> {
             // The history is left out, because a guest may not see all of it.
             let queue = room.queue_at(times.effective_in(room));
             let retagged = |entry: &Entry| {
-                before.get(&entry.track)?.iter().find_map(|old| self.retagged_entry(entry, old))
+                before
+                    .get(&entry.track)?
+                    .iter()
+                    .find_map(|old| self.core.rules.library.retagged_entry(self, entry, old))
             };
             let entries: Vec<Entry> = queue.iter().filter_map(retagged).collect();
 
@@ -70,7 +68,7 @@ impl Catalog<'_> {
     /// Returns the entry with the current tags of the item that was `old`. Returns `None` if the
     /// tags are the same, the file has other audio now, or the entry has a title that `old` did not
     /// give it.
-    fn retagged_entry(&self, entry: &Entry, old: &Item) -> Option<Entry> {
+    pub(in crate::shard) fn retagged_entry(&self, entry: &Entry, old: &Item) -> Option<Entry> {
         let new = self.core.library.item(old.id).filter(|new| new.track == old.track)?;
         let old_song = old.retagged(Arc::clone(&entry.song));
         let song = new.retagged(Arc::clone(&old_song));

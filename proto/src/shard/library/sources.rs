@@ -14,12 +14,10 @@ use crate::command::Rejection;
 use crate::convert::Malformed;
 use crate::denial::Denial;
 use crate::ids::{PersonId, check_text};
-use crate::level::FeatureLevel;
 use crate::library::{Item, ItemId, SOURCE_NAME_BYTES_MAX, SOURCES_MAX, Source, SourceId};
 use crate::reject;
 use crate::shard::Core;
 use crate::shard::answers::Sender;
-use crate::shard::contexts::CoreEditor;
 use crate::wire::log::v1 as log;
 
 /// The item id of a scanned file that matches no existing item.
@@ -86,7 +84,7 @@ impl Catalog<'_> {
         }
         let mut files = Vec::with_capacity(batch.files.len());
         for file in &batch.files {
-            files.push(self.scanned_item(batch, file)?);
+            files.push(self.core.rules.library.scanned_item(batch, file)?);
         }
         let new_items = files.iter().filter(|found| self.makes_new_item(found)).count();
         self.core.expect_space_for(new_items)?;
@@ -96,120 +94,51 @@ impl Catalog<'_> {
             value: Id(u64::from(self.core.library.last_item) + 1),
         };
         self.core.put_source(id, Source { batches: answer.revision, ..source });
-        let keeps_audio = self.core.level >= FeatureLevel::RECORDINGS;
-        if keeps_audio {
-            self.anchor_marks(batch);
-        }
+        let rules = &self.core.rules.library;
+        rules.anchor_marks(self, batch);
 
         for missing in batch.missing.iter().copied().map(ItemId) {
             if self.core.library.item(missing).is_none_or(|item| item.source != Some(id)) {
                 continue;
             }
-            if keeps_audio {
-                self.lose_file(missing);
-            } else {
-                self.core.edit_item(missing, |item| item.is_missing = true);
-            }
+            rules.lose_file(self, missing);
         }
 
-        let follows_folders = self.core.level >= FeatureLevel::HOUSEHOLD;
-        let arrivals = if follows_folders { self.arrivals_from_copied(batch) } else { 0 };
+        let arrivals = rules.arrivals_from_copied(self, batch);
         for found in files {
             if found.id == ItemId(NEW_ITEM) {
                 let id = self.core.next_item_id();
                 self.core.put_item(Item { id, ..found });
-                self.restrict_like_missing_relatives(id);
-            } else if keeps_audio {
-                self.follow_or_succeed(found.id, &found);
-            } else if follows_folders {
-                self.follow_file(found.id, &found);
+                rules.restrict_like_missing_relatives(self, id);
             } else {
-                self.take_over_file(found.id, &found);
+                rules.follow_or_succeed(self, found.id, &found);
             }
         }
 
         for swap in &batch.swaps {
             self.swap_files(ItemId(swap.item), ItemId(swap.other));
         }
-        self.apply_merges(batch);
+        rules.apply_merges(self, batch);
         self.keep_copying(id, arrivals);
         Ok(answer)
     }
 
-    /// A file of a batch, with the id of the item that the scan has matched it to.
-    fn scanned_item(
-        &self,
-        batch: &log::IndexFiles,
-        file: &log::IndexedFile,
-    ) -> Result<Item, Rejection> {
-        let details = file.details.as_ref().ok_or(Malformed::Missing("the details"))?;
-        let mut found = Item::new(ItemId(file.item), details.to_stored()?, batch.now_unix);
-        found.source = Some(SourceId(batch.source));
-        if self.core.level >= FeatureLevel::HOUSEHOLD {
-            found.restricted_by = batch.restricted_by.iter().copied().map(SourceId).collect();
-        }
-        Ok(found)
+    fn makes_new_item(&self, found: &Item) -> bool {
+        found.id == ItemId(NEW_ITEM) || self.core.rules.library.is_successor(self, found)
     }
 
-    fn makes_new_item(&self, found: &Item) -> bool {
-        let is_successor = || {
-            let matched = self.item_with_source(found.id);
-            matched.is_some_and(|item| !self.is_same_file(&item, found))
-        };
-        found.id == ItemId(NEW_ITEM)
-            || (self.core.level >= FeatureLevel::RECORDINGS && is_successor())
+    pub(in crate::shard) fn is_successor(&self, found: &Item) -> bool {
+        self.item_with_source(found.id).is_some_and(|item| !self.is_same_file(&item, found))
     }
 
     /// Merges the pairs of items that the scan of an earlier release has found to be the same song.
-    fn apply_merges(&mut self, batch: &log::IndexFiles) {
-        if self.core.level < FeatureLevel::HOUSEHOLD {
-            for merge in &batch.merges {
-                self.merge(ItemId(merge.keep), ItemId(merge.drop));
-            }
-            return;
-        }
-
+    pub(in crate::shard) fn apply_merges(&mut self, batch: &log::IndexFiles) {
         for merge in &batch.merges {
             self.merge_items(ItemId(merge.keep), ItemId(merge.drop), Audio::Unknown);
         }
         // In these pairs, the copy of `keep` was compared with the file of `drop`.
         for merge in &batch.doubles {
             self.merge_items(ItemId(merge.keep), ItemId(merge.drop), Audio::Compared);
-        }
-    }
-
-    /// Updates an item with its file, by the rule below [`FeatureLevel::HOUSEHOLD`]: the item keeps
-    /// its copy unless the fingerprint differs.
-    fn take_over_file(&mut self, id: ItemId, found: &Item) {
-        if self.core.library.item(id).is_none_or(|item| item.source.is_none()) {
-            return;
-        }
-
-        self.core.edit_item(id, |item| {
-            let is_same_sound = item.details().sound() == found.details().sound();
-            let copy = if is_same_sound { item.track } else { None };
-            item.track = found.track.or(copy);
-            item.is_explicit = found.is_explicit;
-            if item.regions.is_empty() {
-                item.regions = found.regions.clone();
-            }
-            item.source = found.source;
-            item.details = found.details.clone();
-            item.is_missing = found.is_missing;
-        });
-    }
-
-    /// Gives the missing item `keep` the file of `drop`, whose id becomes an alias. This is the
-    /// rule below [`FeatureLevel::HOUSEHOLD`].
-    fn merge(&mut self, keep: ItemId, drop: ItemId) {
-        let Some(keep) = self.core.library.item(keep).cloned() else { return };
-        let Some(drop) = self.core.library.item(drop).cloned() else { return };
-
-        if keep.id != drop.id && keep.is_missing && drop.source.is_some() {
-            self.take_over_file(keep.id, &drop);
-            self.core.delete_item(drop.id);
-            self.core.library.item_aliases.insert(drop.id, keep.id);
-            self.playlists.merge_likes(&mut CoreEditor(self.core), keep.id, drop.id);
         }
     }
 
@@ -271,23 +200,16 @@ impl Catalog<'_> {
         }
         source.copies_all = change.copy_all.unwrap_or(source.copies_all);
 
-        if change.forget && self.core.level >= FeatureLevel::HOUSEHOLD {
-            self.forget_source(id, source);
+        if change.forget {
+            self.core.rules.library.forget_source(self, id, source);
             return Ok(());
         }
 
         self.core.put_source(id, source);
-        // The items are read from a copy, because the loops change the library.
-        let before = self.core.library.clone();
-        let items = before.items().filter(|item| item.source == Some(id));
-        if change.forget {
-            // Below the level `HOUSEHOLD`, forgetting deletes the source with all its items.
-            self.playlists.drop_mirrors(&mut CoreEditor(self.core), id);
-            for item in items {
-                self.core.delete_item(item.id);
-            }
-            self.core.library.sources.remove(&id);
-        } else if change.restore {
+        if change.restore {
+            // The items are read from a copy, because the loop changes the library.
+            let before = self.core.library.clone();
+            let items = before.items().filter(|item| item.source == Some(id));
             for hidden in items.filter(|item| item.is_hidden) {
                 self.core.edit_item(hidden.id, |item| item.is_hidden = false);
             }
@@ -307,4 +229,16 @@ impl Core {
         self.library.revision += 1;
         self.library.sources.insert(id, source);
     }
+}
+
+/// A file of a batch, with the id of the item that the scan has matched it to.
+pub(in crate::shard) fn scanned_item(
+    batch: &log::IndexFiles,
+    file: &log::IndexedFile,
+) -> Result<Item, Rejection> {
+    let details = file.details.as_ref().ok_or(Malformed::Missing("the details"))?;
+    let mut found = Item::new(ItemId(file.item), details.to_stored()?, batch.now_unix);
+    found.source = Some(SourceId(batch.source));
+    found.restricted_by = batch.restricted_by.iter().copied().map(SourceId).collect();
+    Ok(found)
 }

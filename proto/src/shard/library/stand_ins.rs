@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use crate::command::Rejection;
-use crate::level::FeatureLevel;
 use crate::library::{Item, ItemId, Viewer};
 use crate::shard::features::View;
 
@@ -18,12 +17,13 @@ impl<'a> View<'a> {
         let can_play = |item: &Item| !item.is_hidden && self.state_of(item).is_playable();
         let needs_one = library.is_gone(item) || (item.source.is_some() && !can_play(item));
         // A stand-in would reveal which song a restricted item is.
-        if !self.has_stand_ins() || !needs_one || !passes_restrictions(viewer, item) {
+        if !needs_one || !passes_restrictions(viewer, item) {
             return None;
         }
 
         let is_better = |other: &Item| !library.is_gone(other) || !can_play(item);
-        library.best_relative(item, &|it| viewer.sees(it) && can_play(it) && is_better(it))
+        let accepts = |it: &Item| viewer.sees(it) && can_play(it) && is_better(it);
+        self.rules.library.best_relative(library, item, &accepts)
     }
 
     /// Like [`Self::item_for`], but returns the stand-in of an item that has one.
@@ -52,9 +52,7 @@ impl<'a> View<'a> {
     pub(super) fn is_replaced(self, item: &Item, is_shown: &dyn Fn(&Item) -> bool) -> bool {
         let library = &self.core.library;
         let replaces = |other: &&Arc<Item>| !library.is_gone(other) && is_shown(other);
-        self.has_stand_ins()
-            && library.is_gone(item)
-            && library.relatives(item).iter().any(replaces)
+        library.is_gone(item) && self.rules.library.relatives(library, item).iter().any(replaces)
     }
 
     /// Leaves out the items that are gone, if the list has another file of their recording.
@@ -65,10 +63,6 @@ impl<'a> View<'a> {
 
         let ids: BTreeSet<ItemId> = items.iter().map(|item| item.id).collect();
         items.retain(|item| !self.is_replaced(item, &|other| ids.contains(&other.id)));
-    }
-
-    fn has_stand_ins(self) -> bool {
-        self.core.level >= FeatureLevel::RECORDINGS
     }
 }
 

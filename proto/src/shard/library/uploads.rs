@@ -7,7 +7,6 @@ use crate::command::Rejection;
 use crate::convert::Malformed;
 use crate::denial::Denial;
 use crate::ids::{PersonId, TrackId};
-use crate::level::FeatureLevel;
 use crate::library::{Item, ItemId};
 use crate::people::Kind;
 use crate::reject;
@@ -84,9 +83,7 @@ impl Catalog<'_> {
             }
         }
 
-        if self.core.level >= FeatureLevel::RECORDINGS {
-            self.anchor_marks_of(&remove.items);
-        }
+        self.core.rules.library.anchor_marks_of(self, &remove.items);
         for id in &remove.items {
             self.core.edit_item(ItemId(*id), |item| {
                 item.is_hidden = true;

@@ -1,24 +1,11 @@
 //! Checks requests about people before a node proposes them. Nothing here changes the state.
 
 use super::EXPIRY_UNKNOWN;
-use crate::author::Author;
-use crate::command::{Rejection, RoomCommand};
-use crate::convert::Malformed;
 use crate::denial::Denial;
-use crate::event::{Event, EventKind};
-use crate::ids::{DeviceId, InviteId, PersonId, PublicKey, RoomCode, TrackId};
-use crate::level::FeatureLevel;
-use crate::people::{
-    Change, Context, IdentityRequest, Kind, NameChange, NewMember, People, Person, Purpose, Request,
-};
-use crate::rules::{Access, MemberChange, Role};
-use crate::settings::Cap;
-use crate::shard::library::Catalog;
-use crate::shard::sessions::Admission;
-use crate::shard::{Applied, Outcome, Shard, Times, VACANT, weight};
+use crate::ids::InviteId;
+use crate::people::{Context, IdentityRequest, Purpose, Request};
+use crate::shard::Shard;
 use crate::time::SharedTime;
-use crate::wire::log::v1 as log;
-use crate::wire::v1::LinkKind;
 
 impl Shard {
     /// Checks whether a node whose wall clock reads `now_unix` should propose a request.
@@ -40,9 +27,7 @@ impl Shard {
         }
 
         match self.try_out(request) {
-            Err(full) if full.is_for_lack_of_space() && self.core.level >= FeatureLevel::GUESTS => {
-                Ok(())
-            }
+            Err(full) if full.is_for_lack_of_space() => Ok(()),
             outcome => outcome,
         }
     }
@@ -53,7 +38,7 @@ impl Shard {
 
         let context = Context {
             now: self.aged(self.core.last_stamp),
-            level: self.core.level,
+            rules: &self.core.rules.accounts,
             rooms: &self.core.rooms,
             settings: &self.core.settings,
             expires_unix: EXPIRY_UNKNOWN,

@@ -1,23 +1,11 @@
 //! Renames or forgets a person in rooms, features and sessions.
 
 use crate::author::Author;
-use crate::command::{Rejection, RoomCommand};
-use crate::convert::Malformed;
-use crate::denial::Denial;
 use crate::event::{Event, EventKind};
-use crate::ids::{DeviceId, InviteId, PersonId, PublicKey, RoomCode, TrackId};
-use crate::level::FeatureLevel;
-use crate::people::{
-    Change, Context, IdentityRequest, Kind, NameChange, NewMember, People, Person, Purpose, Request,
-};
-use crate::rules::{Access, MemberChange, Role};
-use crate::settings::Cap;
-use crate::shard::library::Catalog;
-use crate::shard::sessions::Admission;
-use crate::shard::{Applied, Outcome, Shard, Times, VACANT, weight};
-use crate::time::SharedTime;
-use crate::wire::log::v1 as log;
-use crate::wire::v1::LinkKind;
+use crate::ids::RoomCode;
+use crate::people::NameChange;
+use crate::rules::{Access, Role};
+use crate::shard::{Shard, Times};
 
 impl Shard {
     /// Renames or forgets a person everywhere, and returns the events of the rooms that mention
@@ -59,8 +47,8 @@ impl Shard {
         times: Times,
     ) -> Vec<(RoomCode, Vec<Event>)> {
         // Listening to a personal room is not recorded, so its idle time starts when it can expire.
-        if self.core.level >= FeatureLevel::GUESTS && self.core.is_personal(code) {
-            self.core.mark_used(code, times);
+        if self.core.is_personal(code) {
+            self.core.rules.people.mark_used(&mut self.core, code, times);
         }
 
         let orphaned =
@@ -78,8 +66,8 @@ impl Shard {
         }
 
         let mut by_room = vec![(code.clone(), events)];
-        if loses_owner && self.core.has_household_rules() {
-            by_room.extend(self.close_if_abandoned(code, times));
+        if loses_owner {
+            by_room.extend(self.core.rules.people.close_if_abandoned(self, code, times));
         }
         by_room
     }

@@ -1,23 +1,11 @@
 //! Ends the rights and the roles that came with a machine, when that machine is removed.
 
 use crate::author::Author;
-use crate::command::{Rejection, RoomCommand};
-use crate::convert::Malformed;
-use crate::denial::Denial;
-use crate::event::{Event, EventKind};
-use crate::ids::{DeviceId, InviteId, PersonId, PublicKey, RoomCode, TrackId};
-use crate::level::FeatureLevel;
-use crate::people::{
-    Change, Context, IdentityRequest, Kind, NameChange, NewMember, People, Person, Purpose, Request,
-};
-use crate::rules::{Access, MemberChange, Role};
-use crate::settings::Cap;
-use crate::shard::library::Catalog;
-use crate::shard::sessions::Admission;
-use crate::shard::{Applied, Outcome, Shard, Times, VACANT, weight};
-use crate::time::SharedTime;
-use crate::wire::log::v1 as log;
-use crate::wire::v1::LinkKind;
+use crate::event::EventKind;
+use crate::ids::PersonId;
+use crate::people::Person;
+use crate::rules::{MemberChange, Role};
+use crate::shard::{Applied, Shard, Times};
 
 impl Shard {
     /// If this node was removed, ends what `jam host --join` gave it, including its host's role as
@@ -28,7 +16,7 @@ impl Shard {
         times: Times,
         applied: &mut Applied,
     ) {
-        if !self.core.has_household_rules() || node == 0 || self.replacement(node) != Some(VACANT) {
+        if node == 0 || !self.is_removed(node) {
             return;
         }
 
@@ -46,7 +34,7 @@ impl Shard {
         applied: &mut Applied,
     ) {
         for &id in locked {
-            self.features.playlists.end_invitations_of(&self.core, id);
+            self.core.rules.playlists.end_invitations_of(&mut self.features.playlists, id);
             let Some(Person { author, rooms, .. }) = self.core.people.get(id).cloned() else {
                 continue;
             };

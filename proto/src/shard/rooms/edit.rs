@@ -56,7 +56,7 @@ impl RoomEditor<'_> {
                 Ok(room.validate_member(person, *change, self.core.settings.cap(Cap::Members))?)
             }
             command => {
-                room.judge_phrased(self.core.level, command, user, song, times.effective_in(room))
+                self.rules.rooms.judge_phrased(room, command, user, song, times.effective_in(room))
             }
         };
 
@@ -95,8 +95,10 @@ impl RoomEditor<'_> {
         }
 
         if *command == Command::Clear {
-            if self.core.has_lists() && validated.is_some() {
-                self.with_orders(|orders, cx| orders.remember_cleared(cx.view(), act));
+            if validated.is_some() {
+                self.with_orders(|orders, cx| {
+                    cx.rules.orders.remember_cleared(orders, cx.view(), act)
+                });
             }
             self.core.library.rooms.clear_cursors(code);
         }
@@ -104,7 +106,7 @@ impl RoomEditor<'_> {
         let Some(kind) = validated else { return Ok(Vec::new()) };
         self.core.expect_within_limits(code, &kind, user)?;
         if let EventKind::MemberChanged { person, change: MemberChange::Ban } = &kind {
-            self.core.end_invite_of_banned(person, code, times);
+            self.core.rules.people.end_invite_of_banned(self.core, person, code, times);
         }
 
         radio::record_feedback(self, code, &kind, user, times);
@@ -124,13 +126,7 @@ impl RoomEditor<'_> {
         let room = self.core.room(code).ok_or_else(|| Rejection::RoomUnknown(code.clone()))?;
         let next = matches!(position, Position::Next);
         let command = Command::Enqueue { track: song.track, next, title: String::new() };
-        let validated = room.judge_phrased(
-            self.core.level,
-            &command,
-            by,
-            Some(song),
-            times.effective_in(room),
-        )?;
+        let validated = room.judge_phrased(&command, by, Some(song), times.effective_in(room))?;
         let Some(EventKind::Enqueued { entry, before }) = validated else {
             unreachable!("an enqueue that is not refused makes an entry")
         };

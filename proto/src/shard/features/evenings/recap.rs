@@ -5,7 +5,6 @@ use super::{Evenings, set_list};
 use crate::author::User;
 use crate::denial::Denial;
 use crate::ids::{PersonId, RoomCode};
-use crate::level::FeatureLevel;
 use crate::shard::features::View;
 use crate::shard::features::orders::RoomOrders;
 use crate::shard::{Core, Times};
@@ -52,9 +51,6 @@ impl Evenings {
     /// Corrects the end times of the recap's songs that were cut short. A recap assumes that its
     /// last song plays to the end, and would otherwise show it to a guest who arrives now.
     pub(in crate::shard) fn end_recap_songs(&mut self, core: &Core, code: &RoomCode, times: Times) {
-        if core.level < FeatureLevel::TRUST {
-            return;
-        }
         let Some(room) = core.room(code) else { return };
         let Some(evening) = self.get(code) else { return };
 
@@ -134,7 +130,9 @@ impl Evenings {
     /// part that they could see.
     pub(super) fn keep_only_recap(&mut self, view: View<'_>, code: &RoomCode) {
         let Some(evening) = self.remove(code) else { return };
-        let Some(mut recap) = final_recap(view.core, code, &evening) else { return };
+        let Some(mut recap) = view.rules.evenings.final_recap(view.core, code, &evening) else {
+            return;
+        };
 
         for (member, _) in view.rooms[code].members() {
             let first_song = songs_before_arrival(view, member.id(), code, &recap) as u32;
@@ -185,10 +183,14 @@ fn recap_of(name: &str, called_unix: i64, mut songs: Vec<SetListSong>) -> Stored
 
 /// The recap of a room that is closing. If the music went on after the last song, it has the whole
 /// set list.
-fn final_recap(core: &Core, code: &RoomCode, evening: &StoredEvening) -> Option<StoredRecap> {
+pub(in crate::shard) fn final_recap(
+    core: &Core,
+    code: &RoomCode,
+    evening: &StoredEvening,
+) -> Option<StoredRecap> {
     let recap = evening.recap.as_ref()?;
     let latest = |songs: &[SetListSong]| songs.last().map(|song| song.began);
-    if core.level < FeatureLevel::CONTROLS || latest(&evening.songs) <= latest(&recap.songs) {
+    if latest(&evening.songs) <= latest(&recap.songs) {
         return Some(recap.clone());
     }
 

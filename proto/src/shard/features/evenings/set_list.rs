@@ -8,7 +8,7 @@ use super::{BREAK_SECS, Evenings};
 use crate::author::User;
 use crate::event::{Entry, EventKind};
 use crate::ids::{EntryId, RoomCode};
-use crate::level::FeatureLevel;
+use crate::order::List;
 use crate::room::Span;
 use crate::shard::features::View;
 use crate::shard::features::orders::RoomOrders;
@@ -54,7 +54,7 @@ impl Evenings {
             EventKind::EpochBumped { floor, .. } => floor.min(times.audible),
             _ => times.audible,
         };
-        self.extend_set_list(view.core, orders, code, until);
+        view.rules.evenings.extend_set_list(self, view.core, orders, code, until);
 
         match *kind {
             // A removed song leaves the set list, as it leaves the history. It may have been
@@ -77,9 +77,6 @@ impl Evenings {
         code: &RoomCode,
         until: SharedTime,
     ) {
-        if core.level < FeatureLevel::DAILY {
-            return;
-        }
         let Some(room) = core.room(code) else { return };
         let is_idle = !room.is_playing() && self.last_listed(code).is_none();
         if is_idle || until <= room.last_effective() {
@@ -171,12 +168,11 @@ impl Evenings {
             return;
         }
 
-        let may_resume = core.level >= FeatureLevel::DOORBELL && !is_after_break;
         self.edit_evening(core, code, |evening| {
             if let Some(last) = evening.songs.last_mut() {
                 if let Some(song) = &song
-                    && may_resume
-                    && resumes(span, last)
+                    && !is_after_break
+                    && core.rules.evenings.resumes(span, last)
                 {
                     last.entry = song.entry;
                     last.ended = None;
@@ -197,7 +193,7 @@ impl Evenings {
 }
 
 /// Whether a span goes on with a song after an interruption, which has given it a new entry.
-fn resumes(span: &Span, song: &SetListSong) -> bool {
+pub(in crate::shard) fn resumes(span: &Span, song: &SetListSong) -> bool {
     let is_same = span.entry.as_ref().is_some_and(|entry| entry.track.to_wire() == song.track);
     let follows_gap = song.ended.is_some_and(|ended| ended < span.from.0);
     is_same && follows_gap && span.position > Flicks::ZERO
@@ -223,11 +219,10 @@ pub(super) fn set_list_song(
     let by = Some(&entry.added_by).filter(|by| is_request && !by.is_automatic());
 
     let is_of_list = order.and_then(|order| order.row_of(entry.id)?.key()).is_some();
-    let names_list = is_of_list && core.level >= FeatureLevel::CONTROLS;
-    let list = if names_list { order.and_then(|order| order.list()) } else { None };
+    let list = order.and_then(|order| order.list()).filter(|_| is_of_list);
 
     let of_track = || core.library.items_of(entry.track).next().map(|item| item.id);
-    SetListSong {
+    let song = SetListSong {
         entry: entry.id.0,
         began: began.0,
         ended: None,
@@ -239,10 +234,21 @@ pub(super) fn set_list_song(
         length_ms: (entry.length().as_nanos() / 1_000_000) as u64,
         by: by.map(|by| User::of(by).to_string()).unwrap_or_default(),
         upvotes: row.map_or(0, |row| row.upvotes.len() as u32),
-        list: list.map(|list| shortened(&list.plan.title)).unwrap_or_default(),
-        list_phrase: list.map(|list| list.plan.title_phrase.clone()).unwrap_or_default(),
-        is_client_list: core.level >= FeatureLevel::PHRASES
-            && list.is_some_and(|list| list.plan.selection.is_empty()),
+        ..SetListSong::default()
+    };
+    match list {
+        Some(list) => core.rules.evenings.with_list(song, list),
+        None => song,
+    }
+}
+
+/// Names the list that a song came from.
+pub(in crate::shard) fn with_list(song: SetListSong, list: &List) -> SetListSong {
+    SetListSong {
+        list: shortened(&list.plan.title),
+        list_phrase: list.plan.title_phrase.clone(),
+        is_client_list: list.plan.selection.is_empty(),
+        ..song
     }
 }
 

@@ -18,8 +18,7 @@ const READER_BYTES: u64 = 128;
 /// of it in addition.
 const BUDGET_DIVISOR: u64 = 4;
 
-/// The evening of each room. This is empty below
-/// [`FeatureLevel::DAILY`](crate::level::FeatureLevel::DAILY). Clones share all data.
+/// The evening of each room.  Clones share all data.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Evenings {
     rooms: OrdMap<RoomCode, Arc<StoredEvening>>,

@@ -59,7 +59,7 @@ impl GuestAccess {
     ) -> Vec<Play> {
         let histories = plays.room(code).into_iter().flat_map(|room| room.histories());
         let mut merged = Play::merged(histories.flat_map(History::iter));
-        let is_guest = core.has_household_rules() && person.is_some_and(|id| core.is_guest(id));
+        let is_guest = person.is_some_and(|id| core.is_guest(id));
         if !is_guest {
             return merged;
         }

@@ -9,13 +9,14 @@ use crate::command::Rejection;
 use crate::convert::Malformed;
 use crate::event::{Event, EventKind};
 use crate::ids::{EntryId, PersonId, RoomCode};
-use crate::level::FeatureLevel;
 use crate::library::{Scope, Selection, Source, SourceId, Viewer};
 use crate::reject;
+use crate::room::Room;
 use crate::rules::Role;
 use crate::shard::answers::Proposal;
 use crate::shard::features::View;
 use crate::shard::{Applied, Core, Outcome, Times};
+use crate::time::SharedTime;
 use crate::wire::log::v1 as log;
 
 impl GuestAccess {
@@ -43,9 +44,11 @@ impl GuestAccess {
         code: &RoomCode,
     ) -> Vec<(SourceId, &'a Source, bool)> {
         let barred = view.personal_viewer(person, Some(code)).scope.barred;
-        let own = view.core.library.all_sources().filter(|(id, source)| {
-            view.core.has_household_rules() && source.accounts.is_some() && !barred.contains(id)
-        });
+        let own = view
+            .core
+            .library
+            .all_sources()
+            .filter(|(id, source)| source.accounts.is_some() && !barred.contains(id));
         own.map(|(id, source)| (id, source, self.is_open_to(id, code))).collect()
     }
 
@@ -56,10 +59,6 @@ impl GuestAccess {
         mut scope: Scope,
         code: &RoomCode,
     ) -> Scope {
-        if !core.has_household_rules() {
-            return scope;
-        }
-
         for (id, source) in core.library.all_sources() {
             let is_barred = source.accounts.is_some() && !self.is_open_to(id, code);
             if is_barred {
@@ -165,14 +164,7 @@ impl GuestAccess {
 
         let room = &cx.rooms[code];
         let at = times.effective_in(room);
-        let mut picks: Vec<EntryId> = if cx.level >= FeatureLevel::TRUST {
-            // A radio does not know the picks that came again by repeat or by *Previous*.
-            let queue = room.queue_at(at).into_iter();
-            queue.filter(|entry| entry.added_by.is_automatic()).map(|entry| entry.id).collect()
-        } else {
-            let queued = cx.library.radio.room(code).map(|radio| radio.queued(room, at));
-            queued.unwrap_or_default().into_iter().map(|(_, entry)| entry).collect()
-        };
+        let mut picks = cx.rules.people.automatic_entries(cx, room, at);
         picks.retain(|id| {
             room.entry(*id).is_some_and(|entry| cx.is_track_outside(&scope, entry.track))
         });
@@ -218,5 +210,14 @@ fn hide_seed(cx: &mut dyn Context, code: &RoomCode, scope: &Scope) {
     };
     if is_outside {
         cx.widen_radio(code);
+    }
+}
+
+impl Room {
+    /// The queued entries that no person chose. A radio does not know the picks that came again by
+    /// repeat or by *Previous*, so this goes by their author.
+    pub(in crate::shard) fn automatic_entries(&self, at: SharedTime) -> Vec<EntryId> {
+        let queue = self.queue_at(at).into_iter();
+        queue.filter(|entry| entry.added_by.is_automatic()).map(|entry| entry.id).collect()
     }
 }

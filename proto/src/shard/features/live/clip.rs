@@ -166,7 +166,7 @@ impl LiveRooms {
         }
 
         let order = cx.orders().stored_order(act.code);
-        let next = order.and_then(|order| order.song_after_announcement(cx.level));
+        let next = order.and_then(|order| order.song_after_announcement());
         let after = self.0.get_mut(act.code).and_then(|stored| stored.after_clip.as_mut());
         if let Some(request) = next.filter(|row| row.is_from_list)
             && let Some(song) = after.and_then(|after| after.song.as_mut())

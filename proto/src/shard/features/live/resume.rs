@@ -63,7 +63,7 @@ impl LiveRooms {
         let interrupted = EntryId(deferred.as_ref()?.entry);
         let event = cx.return_to_deferred(deferred, act)?;
 
-        // A song that was deferred at a lower feature level names no entry.
+        // A stored song may name no entry.
         if let EventKind::Sought { entry, .. } = event.kind
             && interrupted.0 != 0
         {

@@ -10,7 +10,6 @@ use crate::author::Author;
 use crate::convert::within_range;
 use crate::event::{Event, EventKind};
 use crate::ids::RoomCode;
-use crate::level::FeatureLevel;
 use crate::live::{Change, Hold, Kind, Live};
 use crate::order::Order;
 use crate::rules::Role;
@@ -104,7 +103,7 @@ impl LiveRooms {
             // They may be over already, or when the current song ends.
             let present = now.max(room.last_effective());
             let ahead = played_ahead(code) + BRIDGE_MARGIN;
-            let ahead = ahead.clamp(ANNOUNCED_AHEAD, announced_ahead_max(view.level));
+            let ahead = ahead.clamp(ANNOUNCED_AHEAD, announced_ahead_max());
             let song_end = room.at(present).until.filter(|end| *end <= now + ahead);
             let mut times = [present].into_iter().chain(song_end);
             let end = times.find(|at| orders.order_at(view, code, *at).is_some_and(is_over))?;
@@ -131,7 +130,7 @@ impl LiveRooms {
         }
 
         let at = within_range(at);
-        let latest = act.times.stamp + announced_ahead_max(cx.level);
+        let latest = act.times.stamp + cx.rules.playback.announced_ahead_max();
         let audible = if at > act.times.stamp { at.min(latest) } else { act.times.audible };
         let act = Act { times: Times { audible, ..act.times }, ..act };
         self.settle_room(cx, Happened::default(), act)
@@ -236,8 +235,8 @@ impl LiveRooms {
     }
 }
 
-fn announced_ahead_max(level: FeatureLevel) -> Flicks {
-    if level >= FeatureLevel::DOORBELL { ANNOUNCED_AHEAD + BRIDGE_MARGIN } else { ANNOUNCED_AHEAD }
+pub(in crate::shard) fn announced_ahead_max() -> Flicks {
+    ANNOUNCED_AHEAD + BRIDGE_MARGIN
 }
 
 /// Whether live sound may go on. It ends with its starter's right to it.

@@ -1,4 +1,4 @@
-//! Builds the first order of a room, from its queue and from the cursors of feature level 11.
+//! Builds the first order of a room, from its queue and from its cursors.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -26,7 +26,12 @@ impl RoomOrders {
             } else {
                 Placement::InTurn
             };
-            Row { rank, placement, album_gain: view.album_gain_in(entry), ..Row::of_entry(entry) }
+            Row {
+                rank,
+                placement,
+                album_gain: view.rules.rooms.album_gain_in(view.core, entry),
+                ..Row::of_entry(entry)
+            }
         };
 
         let mut rows = (0..).zip(&queue).map(row);

@@ -58,16 +58,13 @@ impl Section {
 }
 
 /// The song for a new entry of a row, at its album's gain if it has one.
-pub(super) fn levelled(
+pub(in crate::shard) fn levelled(
     core: &Core,
     song: Arc<Song>,
     row: &Row,
     order: &Order,
     room: &Room,
 ) -> Arc<Song> {
-    if !core.keeps_album_gains() {
-        return song;
-    }
     match row.album_gain.or_else(|| album_gain(core, row, order, room)) {
         Some(gain) => core.with_album_gain(song, gain),
         None => song,

@@ -8,7 +8,6 @@ use crate::author::Author;
 use crate::command::Rejection;
 use crate::event::{Event, EventKind, Repeat, Song};
 use crate::ids::{RoomCode, TrackId};
-use crate::level::FeatureLevel;
 use crate::limits::REPEATED_SECS_MIN;
 use crate::order::{Order, Row, RowId};
 use crate::reject;
@@ -158,9 +157,6 @@ impl RoomOrders {
         cx: &mut dyn Context,
         act: Act<'_>,
     ) -> Option<Vec<Event>> {
-        if cx.level < FeatureLevel::SCHEDULED {
-            return None;
-        }
         let order = self.order_with_notes(cx.view(), act)?;
         if !order.current.as_ref()?.by.is_announcement() {
             return None;

@@ -164,7 +164,7 @@ impl RoomOrders {
                 Ok(without_report(self.end_list(cx, act)))
             }
 
-            Kind::Restore(row) if cx.owns_requests() && parse_row(row)?.key().is_none() => {
+            Kind::Restore(row) if cx.rules.orders.names_request(row)? => {
                 self.restore_request(cx, parse_row(row)?, act).map(without_report)
             }
             Kind::Restore(row) => self.restore_to_list(cx, row, excerpt, act).map(without_report),
@@ -263,10 +263,8 @@ impl RoomOrders {
         act: Act<'_>,
     ) -> Result<Vec<Event>, Rejection> {
         let mut order = self.order_for(cx.view(), act)?;
-        let moved = RowId::parse(row).filter(|id| order.is_taken_from_list(*id));
-        if let Some(id) = moved
-            && cx.has_controls()
-        {
+        let moved = RowId::parse(row).filter(|id| cx.rules.orders.is_taken_from_list(&order, *id));
+        if let Some(id) = moved {
             self.expect_right(cx.view(), &Command::Move { entry: ANY_ENTRY, before: None }, act)?;
             take_excerpt(&mut order, excerpt)?;
             order.return_to_list(id, act.by)?;
@@ -295,7 +293,7 @@ impl RoomOrders {
             // The shuffle is already as requested.
             Some(list) if (list.seed == 0) == (seed == 0) => Ok(Vec::new()),
             Some(_) => {
-                order.pin_song_after_announcement(cx.level);
+                cx.rules.orders.pin_song_after_announcement(&mut order);
                 order.set_shuffle(seed);
                 let excerpt = excerpt.ok_or_else(outdated)?;
                 take_excerpt(&mut order, Some(excerpt))?;
@@ -453,4 +451,8 @@ fn outdated() -> Rejection {
 
 fn parse_row(row: &str) -> Result<RowId, Rejection> {
     RowId::parse(row).ok_or_else(|| Rejection::not_waiting(&"that row"))
+}
+
+pub(in crate::shard) fn names_request(row: &str) -> Result<bool, Rejection> {
+    Ok(parse_row(row)?.key().is_none())
 }

@@ -6,9 +6,9 @@ use crate::author::Author;
 use crate::command::{Command, Rejection};
 use crate::event::{Event, EventKind};
 use crate::ids::EntryId;
-use crate::level::FeatureLevel;
 use crate::order::{Order, Row, RowId};
 use crate::reject;
+use crate::room::Room;
 use crate::rules::Role;
 use crate::shard::Core;
 use crate::shard::features::{Act, View};
@@ -187,11 +187,11 @@ impl RoomOrders {
         act: Act<'_>,
     ) -> Vec<Event> {
         if order.list().is_some() {
-            order.pin_song_after_announcement(cx.level);
+            cx.rules.orders.pin_song_after_announcement(&mut order);
             order.set_shuffle(seed);
             self.renew_excerpt(cx.view(), act.code, &mut order);
         } else if order.requests.len() > 1 {
-            let interrupted = order.song_after_announcement(cx.level).map(|row| row.id);
+            let interrupted = cx.rules.orders.song_after_announcement(&order).map(|row| row.id);
             let stays = |row: &Row| Some(row.id) == interrupted || songs::is_spoken(cx, row);
             order.shuffle_requests(seed, stays);
         } else {
@@ -224,9 +224,7 @@ impl RoomOrders {
         order.history.clear();
         order.earlier.clear();
         order.station = view.library.radio.station(act.code).cloned();
-        if view.has_controls() {
-            order.kept_at = view.rooms[act.code].revision().0;
-        }
+        order.kept_at = view.rules.orders.kept_at(&view.rooms[act.code]);
 
         // Autoplay refills a cleared queue. If only its picks are cleared, the earlier clear
         // remains the one to undo.
@@ -268,12 +266,7 @@ impl RoomOrders {
             ));
         };
 
-        // Cleared requests are in no queue, so they can't be removed together with a ban.
-        let core = cx.view().core;
-        if core.level >= FeatureLevel::BANS {
-            let room = &core.rooms[act.code];
-            cleared.requests.retain(|row| room.banned().all(|person| *person != row.by));
-        }
+        cx.rules.orders.drop_banned(&mut cleared, &cx.rooms[act.code]);
 
         order.restore(&cleared)?;
         let events = self.store_restored(cx, order, act)?;
@@ -333,4 +326,9 @@ pub(super) fn waiting_entry(
     let room = &core.rooms[act.code];
     let waiting = room.queue_at(act.times.effective_in(room)).into_iter().skip(1);
     waiting.map(|entry| entry.id).find(|entry| order.row_of(*entry) == Some(row))
+}
+
+/// Drops the cleared requests of banned people. They are in no queue, so a ban can't remove them.
+pub(in crate::shard) fn drop_banned(cleared: &mut Order, room: &Room) {
+    cleared.requests.retain(|row| room.banned().all(|person| *person != row.by));
 }

@@ -77,13 +77,16 @@ impl RoomOrders {
             events.push(cx.append(self, code, removed, act.by, times));
         }
 
-        // Otherwise the queue would count as the order, and all its entries as removed requests.
-        if cx.owns_requests() {
-            self.current.insert(code, order.clone());
-        }
+        cx.rules.orders.put_back(self, code, &order);
         events.extend(self.store_order(cx, order, Cause::Edit(None), act));
         applied.events.push((code.clone(), events));
         Ok(())
+    }
+
+    /// Returns an order to its table before it is stored. Otherwise the queue would count as the
+    /// order, and all its entries as removed requests.
+    pub(in crate::shard) fn put_back(&mut self, code: &RoomCode, order: &Order) {
+        self.current.insert(code, order.clone());
     }
 
     /// Removes the songs of dropped folders from an order's list. Returns `false` if the list can't

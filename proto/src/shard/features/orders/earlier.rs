@@ -8,6 +8,7 @@ use crate::event::{Entry, Event, EventKind};
 use crate::ids::{EntryId, RoomCode};
 use crate::order::{Order, Row};
 use crate::reject;
+use crate::shard::Core;
 use crate::shard::features::{Act, View};
 
 /// How a radio begins.
@@ -37,10 +38,8 @@ impl RoomOrders {
         // to another one: a song from before its list, or one from its own history, which ends
         // differently after a list was undone.
         let is_earlier = order.earlier.len() < earlier_len;
-        let is_from_history = cx.has_controls() && order.history.len() < history_len;
-        let was_played = |row: &Row| {
-            cx.rooms[act.code].history().any(|entry| songs::is_track_of(cx, row, entry.track))
-        };
+        let is_from_history = order.history.len() < history_len;
+        let was_played = |row: &Row| cx.rules.orders.was_played(cx, row, act.code);
         let is_hidden = |row: &Row| {
             is_hidden_from_guest(cx.view(), row, act)
                 && (is_earlier || (is_from_history && was_played(row)))
@@ -56,7 +55,7 @@ impl RoomOrders {
 
     /// Keeps the order that a new list has replaced, so that the list's start can be undone. It is
     /// stored instead of the last clear, which that list has made final.
-    pub(super) fn remember_replaced(&mut self, replaced: Order, act: Act<'_>) {
+    pub(in crate::shard) fn remember_replaced(&mut self, replaced: Order, act: Act<'_>) {
         let cleared = &mut self.cleared;
         if cleared.expect_space(act.code, &replaced).is_ok() {
             cleared.insert(act.code, replaced);
@@ -71,7 +70,7 @@ impl RoomOrders {
         start: RadioStart,
         act: Act<'_>,
     ) -> Vec<Event> {
-        let replaced = self.replaced_by_radio(cx.view(), start, act);
+        let replaced = cx.rules.orders.replaced_by_radio(self, cx.view(), start, act);
         let events = self.end_list(cx, act);
         if let Some(replaced) = replaced {
             self.remember_replaced(replaced, act);
@@ -79,8 +78,13 @@ impl RoomOrders {
         events
     }
 
-    fn replaced_by_radio(&self, view: View<'_>, start: RadioStart, act: Act<'_>) -> Option<Order> {
-        if !view.has_radio_undo() || self.stored_order(act.code).is_none() {
+    pub(in crate::shard) fn replaced_by_radio(
+        &self,
+        view: View<'_>,
+        start: RadioStart,
+        act: Act<'_>,
+    ) -> Option<Order> {
+        if self.stored_order(act.code).is_none() {
             return None;
         }
 
@@ -170,4 +174,9 @@ fn is_hidden_from_guest(view: View<'_>, row: &Row, act: Act<'_>) -> bool {
     };
     view.guest_access.arrival_revision(view.core, act.by.id(), act.code).is_some()
         && !room.history_at(act.times.effective_in(room)).iter().any(was_heard)
+}
+
+/// Whether a row's song is in a room's history.
+pub(in crate::shard) fn was_played(core: &Core, row: &Row, code: &RoomCode) -> bool {
+    core.rooms[code].history().any(|entry| songs::is_track_of(core, row, entry.track))
 }

@@ -1,20 +1,19 @@
 //! Derives a room's queue from its order, with events that every listener understands.
 
-mod announcements;
+pub(in crate::shard) mod announcements;
 mod plan;
-mod withheld;
+pub(in crate::shard) mod withheld;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use self::plan::{Plan, Planned, moves};
 use super::songs::{self, Readiness};
-use super::{Context, RoomOrders, albums};
+use super::{Context, RoomOrders};
 use crate::author::Author;
 use crate::command::Command;
 use crate::event::{Entry, Event, EventKind, Song};
 use crate::ids::{EntryId, RoomCode};
-use crate::level::FeatureLevel;
 use crate::library::ItemId;
 use crate::order::{Order, Row, RowId, Switch};
 use crate::room::Room;
@@ -110,8 +109,7 @@ impl RoomOrders {
         // The former order is needed to find the requests that this change removes.
         let has_requests =
             |order: &Order| order.current.iter().chain(&order.requests).any(Row::is_request);
-        let may_lose_requests =
-            cx.owns_requests() && self.stored_order(act.code).is_none_or(has_requests);
+        let may_lose_requests = self.stored_order(act.code).is_none_or(has_requests);
         let before = if may_lose_requests { self.order_with_notes(cx.view(), act) } else { None };
 
         let mut update = Update::run(self, cx, order, &cause, act);
@@ -244,7 +242,7 @@ impl<'a> Update<'a> {
         match cause {
             Cause::Skip(kind) => self.skip_to(entry, kind.clone(), &by),
             // A jump would say that somebody has chosen other music.
-            _ if !plays && self.is_dropped_announcement(heard) => {
+            _ if !plays && self.cx.rules.orders.is_dropped_announcement(self.room(), heard) => {
                 self.skip_to(entry, EventKind::Skipped { entry: heard.id }, &Author::upkeep());
             }
             _ if plays || is_playing => self.append_command(EventKind::Jumped { entry }, &by),
@@ -263,7 +261,8 @@ impl<'a> Update<'a> {
 
         match songs::readiness_to_begin(self.cx.view(), row, self.room()) {
             Readiness::Ready(song) => {
-                let song = albums::levelled(self.cx, song, row, &self.order, self.room());
+                let song =
+                    self.cx.rules.orders.levelled(self.cx, song, row, &self.order, self.room());
                 let next = queue.get(1).map(|entry| entry.id);
                 Some(self.enqueue(row, song, next))
             }
@@ -358,9 +357,7 @@ impl<'a> Update<'a> {
         let gain = song.own_gain.unwrap_or_default();
         let entry = Entry { id, song, added_by: row.by.clone(), gain };
 
-        // A song that only returns to the queue is not announced as added by its author.
-        let returns = self.cx.level >= FeatureLevel::SCHEDULED
-            && (row.is_from_list || self.queued.contains(&row.id));
+        let returns = self.cx.rules.orders.only_returns(row, &self.queued);
         let by = if returns { Author::upkeep() } else { row.by.clone() };
         self.append(EventKind::Enqueued { entry, before }, &by);
         if let Some(item) = row.item {
@@ -402,4 +399,10 @@ impl<'a> Update<'a> {
     fn at(&self) -> SharedTime {
         self.act.times.effective_in(self.room())
     }
+}
+
+/// Whether a song only returns to the queue, so that it is not announced as added by its author.
+/// `queued` has the rows that had an entry before.
+pub(in crate::shard) fn only_returns(row: &Row, queued: &BTreeSet<RowId>) -> bool {
+    row.is_from_list || queued.contains(&row.id)
 }

@@ -31,36 +31,38 @@ impl Order {
 
     /// Puts the current song back, behind only the requests from the number `first` on. Returns it
     /// with the position at which it is `heard`.
-    fn set_current_aside(
+    pub(in crate::shard) fn set_current_aside(
         &mut self,
         heard: &Sounding,
         first: u64,
-        level: FeatureLevel,
     ) -> Option<DeferredSong> {
         // A song of the list that would return behind other songs joins the requests.
-        let has_older_requests = self.requests.iter().any(|row| !is_new(row, first));
-        let loses_place = level >= FeatureLevel::DOORBELL && !self.list_returns_to_current();
-        if has_older_requests || loses_place {
+        if self.has_requests_before(first) || !self.list_returns_to_current() {
             self.detach_current();
         }
+        self.defer_heard(heard)
+    }
 
+    pub(in crate::shard) fn has_requests_before(&self, first: u64) -> bool {
+        self.requests.iter().any(|row| !is_new(row, first))
+    }
+
+    /// Puts the current song back, and returns it with the position at which it is `heard`.
+    pub(in crate::shard) fn defer_heard(&mut self, heard: &Sounding) -> Option<DeferredSong> {
         let current = self.current.as_ref().zip(heard.entry.as_ref());
         let deferred = current.map(|(row, entry)| DeferredSong {
             row: row.id.to_string(),
             position: heard.position.0,
             track: entry.track.to_wire(),
-            entry: if level >= FeatureLevel::DOORBELL { entry.id.0 } else { 0 },
+            entry: entry.id.0,
         });
         self.defer_current();
         deferred
     }
 
     /// The request that is pinned behind the playing announcement, which may have interrupted it.
-    pub(in crate::shard::features) fn song_after_announcement(
-        &self,
-        level: FeatureLevel,
-    ) -> Option<&Row> {
-        if level < FeatureLevel::DOORBELL || !self.is_at_announcement() {
+    pub(in crate::shard) fn song_after_announcement(&self) -> Option<&Row> {
+        if !self.is_at_announcement() {
             return None;
         }
 
@@ -70,8 +72,8 @@ impl Order {
 
     /// If a song of the list follows the playing announcement, pins it as a request, so that a
     /// shuffle leaves it there.
-    pub fn pin_song_after_announcement(&mut self, level: FeatureLevel) {
-        if level < FeatureLevel::DOORBELL || !self.is_at_announcement() {
+    pub fn pin_song_after_announcement(&mut self, _: FeatureLevel) {
+        if !self.is_at_announcement() {
             return;
         }
         let Some(next) = self.upcoming().next().filter(|row| row.id.is_list_song()) else { return };
@@ -86,7 +88,7 @@ impl Order {
     }
 
     /// Turns the current song into a request, if it is from the list.
-    fn detach_current(&mut self) {
+    pub(in crate::shard) fn detach_current(&mut self) {
         if let Some(row) = self.current.take_if(|row| matches!(row.id, RowId::List(_))) {
             self.current = Some(self.numbered(Row { is_from_list: true, ..row }));
         }
@@ -142,7 +144,7 @@ impl RoomOrders {
         let waiting = room.at(act.times.effective_in(room));
         waiting.entry.as_ref()?;
 
-        let deferred = order.set_current_aside(&waiting, first, cx.level);
+        let deferred = cx.rules.orders.set_current_aside(&mut order, &waiting, first);
         order.begin(request);
         Some((self.store_interruption(cx, order, &waiting, act), deferred))
     }
@@ -190,7 +192,7 @@ impl RoomOrders {
         {
             current.placement = Placement::Pinned;
         }
-        let deferred = order.set_current_aside(&heard, u64::MAX, cx.level);
+        let deferred = order.set_current_aside(&heard, u64::MAX);
 
         let id = order.request(vec![row], true);
         order.begin(id);
@@ -243,8 +245,7 @@ impl RoomOrders {
         // room's history and its set list, and the song may never return.
         let mut cause = Cause::Edit(None);
         if let Some(entry) = heard.entry.as_ref().map(|entry| entry.id) {
-            let is_played = cx.level >= FeatureLevel::SCHEDULED
-                && cx.has_sounded(self, act.code, entry, act.times);
+            let is_played = cx.rules.orders.has_sounded(cx, self, entry, act);
             let left =
                 if is_played { EventKind::Skipped { entry } } else { EventKind::Removed { entry } };
             cause = Cause::Skip(left);

@@ -52,7 +52,7 @@ impl RoomOrders {
             }
         }
 
-        self.keep_removed(core, removed, &before.groups, act.code);
+        core.rules.orders.keep_removed(self, removed, &before.groups, act.code);
     }
 
     /// Records the requests that an event is about to remove from a room without an order.
@@ -62,14 +62,14 @@ impl RoomOrders {
         kind: &EventKind,
         act: Act<'_>,
     ) {
-        if !view.owns_requests() || self.stored_order(act.code).is_some() {
+        if self.stored_order(act.code).is_some() {
             return;
         }
 
         match *kind {
             EventKind::Removed { entry } => {
                 let removed = Vec::from_iter(removed_entry(view.core, entry, act));
-                self.keep_removed(view.core, removed, &[], act.code);
+                view.rules.orders.keep_removed(self, removed, &[], act.code);
             }
             EventKind::Cleared => {
                 let Some(before) = self.order_with_notes(view, act) else { return };
@@ -81,14 +81,13 @@ impl RoomOrders {
     }
 
     /// Adds rows to a room's removed requests. The oldest ones beyond [`KEPT_MAX`] are dropped.
-    fn keep_removed(
+    pub(in crate::shard) fn keep_removed(
         &mut self,
-        core: &Core,
         rows: Vec<Row>,
         groups: &[RequestGroup],
         code: &RoomCode,
     ) {
-        if rows.is_empty() || !core.owns_requests() {
+        if rows.is_empty() {
             return;
         }
 

@@ -10,7 +10,6 @@ use crate::convert::Malformed;
 use crate::denial::Denial;
 use crate::event::{Event, EventKind, Song};
 use crate::ids::{EntryId, RoomCode};
-use crate::level::FeatureLevel;
 use crate::library::ItemId;
 use crate::limits::QUEUE_ENTRIES_MAX;
 use crate::order::{List, Order, Row, RowId};
@@ -45,7 +44,10 @@ impl RoomOrders {
     ) -> Added {
         let order = self.order_for(cx.view(), act)?;
         songs::expect_entry_fits(cx, song, act)?;
-        let row = Row { album_gain: cx.album_gain_in(song), ..Row::of_song(song, item, act.by) };
+        let row = Row {
+            album_gain: cx.rules.rooms.album_gain_in(cx, song),
+            ..Row::of_song(song, item, act.by)
+        };
         self.add_requests(cx, order, vec![row], next, act)
     }
 
@@ -66,11 +68,7 @@ impl RoomOrders {
         let first = Row::of_song(&song, Some(first), act.by);
 
         let mut rest: Vec<ItemId> = rest.iter().copied().map(ItemId).collect();
-        // Requests belong to the room afterwards, so the author's rights are checked only here.
-        if cx.owns_requests() {
-            let viewer = cx.view().personal_viewer(act.by.id(), Some(act.code));
-            rest.retain(|item| cx.view().item_for(&viewer, *item).is_ok());
-        }
+        cx.rules.orders.keep_usable(cx.view(), &mut rest, act);
         let rest = rest.into_iter().map(|item| Row::of_item(Some(item), act.by));
 
         let group = new_cursor_id(cx, &order, act);
@@ -132,10 +130,10 @@ impl RoomOrders {
         // What the list replaces is kept, so that its start can be undone.
         let station = cx.library.radio.station(act.code).cloned();
         let kept_at = cx.rooms[act.code].revision().0;
-        let replaced =
-            cx.has_controls().then(|| Order { station, kept_at, ..order.before_start(start.now) });
+        let replaced = Order { station, kept_at, ..order.before_start(start.now) };
 
-        let unplayed = if start.now { spare_current(cx, &mut order, act) } else { None };
+        let unplayed =
+            if start.now { cx.rules.orders.spare_current(cx, &mut order, act) } else { None };
         order.start(list);
         let first = RowId::List(start.first);
         if start.now {
@@ -152,9 +150,7 @@ impl RoomOrders {
 
         events.extend(cx.end_station(self, act.code, act.times));
         self.cleared.remove(act.code);
-        if let Some(replaced) = replaced {
-            self.remember_replaced(replaced, act);
-        }
+        cx.rules.orders.remember_replaced(self, replaced, act);
         Ok((events, entry))
     }
 
@@ -245,10 +241,21 @@ pub(super) fn space_for_requests(
     Ok(for_person.min(in_room))
 }
 
+/// Drops the items that the author of a request may not play. Requests belong to the room
+/// afterwards, so the author's rights are checked only here.
+pub(in crate::shard) fn keep_usable(view: View<'_>, items: &mut Vec<ItemId>, act: Act<'_>) {
+    let viewer = view.personal_viewer(act.by.id(), Some(act.code));
+    items.retain(|item| view.item_for(&viewer, *item).is_ok());
+}
+
 /// Puts the current request or announcement back among the waiting ones, because a scheduled list
 /// would cut it off without anybody choosing that. Returns its entry, if it has one.
-fn spare_current(core: &Core, order: &mut Order, act: Act<'_>) -> Option<EntryId> {
-    if !act.times.is_scheduled || core.level < FeatureLevel::ALARMS {
+pub(in crate::shard) fn spare_current(
+    core: &Core,
+    order: &mut Order,
+    act: Act<'_>,
+) -> Option<EntryId> {
+    if !act.times.is_scheduled {
         return None;
     }
     let row = order.current.as_ref()?;

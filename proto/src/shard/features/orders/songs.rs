@@ -31,7 +31,7 @@ pub(super) enum Readiness {
 impl RoomOrders {
     /// The viewer with which a list's songs are chosen.
     pub fn list_viewer(&self, view: View<'_>, code: &RoomCode, list: &List) -> Viewer {
-        if let Some(viewer) = viewer_for_absent_author(view, &list.by, code) {
+        if let Some(viewer) = view.rules.orders.viewer_for_absent_author(view, &list.by, code) {
             return viewer;
         }
         match view.may_enter(list.by.id(), code) {
@@ -142,10 +142,11 @@ impl RoomOrders {
 
 /// The viewer for the songs of somebody who has left the room: it sees what the room's owner would
 /// offer to guests. Returns `None` if the author has not left.
-fn viewer_for_absent_author(view: View<'_>, author: &Author, code: &RoomCode) -> Option<Viewer> {
-    if !view.owns_requests() {
-        return None;
-    }
+pub(in crate::shard) fn viewer_for_absent_author(
+    view: View<'_>,
+    author: &Author,
+    code: &RoomCode,
+) -> Option<Viewer> {
     let room = view.room(code)?;
     let has_left = author.is_forgotten() || view.role(author, room).is_err();
     if !has_left {
@@ -182,11 +183,13 @@ pub(super) fn readiness(view: View<'_>, row: &Row, room: &Room) -> Readiness {
     let named = row.track.filter(|track| !view.core.has_failed(track));
     let song = match named.and_then(|track| view.song(&track, &row.title)) {
         // Access to it was checked when it was requested.
-        Some(song) if allows_track(view.core, row, song.track, room) => song,
+        Some(song) if view.rules.orders.allows_track(view.core, row, song.track, room) => song,
         // Otherwise the item's present copy is used.
         _ => {
             item = item.map(|item| item_to_play(view, row, item, room));
-            let Some(item) = item.filter(|item| allows_item(view, row, item, room)) else {
+            let Some(item) =
+                item.filter(|item| view.rules.orders.allows_item(view, row, item, room))
+            else {
                 return Readiness::Gone;
             };
             let copy = item.current_track().and_then(|track| view.song(&track, ""));
@@ -221,11 +224,11 @@ pub(super) fn readiness_to_begin(view: View<'_>, row: &Row, room: &Room) -> Read
 }
 
 /// Whether the rules on regions and explicit songs allow a row's track in this room.
-fn allows_track(core: &Core, row: &Row, track: TrackId, room: &Room) -> bool {
+pub(in crate::shard) fn allows_track(core: &Core, row: &Row, track: TrackId, room: &Room) -> bool {
     if row.by.is_announcement() {
         return true;
     }
-    if core.owns_requests() && row.is_request() {
+    if row.is_request() {
         let limits = core.request_viewer(room.code()).scope.limits;
         return core.restriction_on(track, &limits).is_none();
     }
@@ -243,7 +246,7 @@ fn item_to_play<'a>(view: View<'a>, row: &Row, item: &'a Arc<Item>, room: &Room)
 /// Whose rights apply to a row: the room's, or those of the row's author.
 fn row_viewer(view: View<'_>, row: &Row, room: &Room) -> Viewer {
     let code = room.code();
-    if view.owns_requests() && row.is_request() {
+    if row.is_request() {
         return view.request_viewer(code);
     }
 
@@ -252,17 +255,16 @@ fn row_viewer(view: View<'_>, row: &Row, room: &Room) -> Viewer {
 }
 
 /// Whether a row's item may be played in this room.
-fn allows_item(view: View<'_>, row: &Row, item: &Item, room: &Room) -> bool {
+pub(in crate::shard) fn allows_item(view: View<'_>, row: &Row, item: &Item, room: &Room) -> bool {
     let viewer = row_viewer(view, row, room);
-    if view.owns_requests() && row.is_request() {
+    if row.is_request() {
         // An upload that is not shared counts as hidden.
         let is_allowed_upload =
             item.source.is_none() && viewer.scope.limits.on_item(item).is_none();
         return is_allowed_upload || viewer.sees(item);
     }
 
-    // A room that owns its requests also plays the songs of an author who has left.
-    view.may_use(&viewer, item) && (view.owns_requests() || view.role(&row.by, room).is_ok())
+    view.may_use(&viewer, item)
 }
 
 /// A row's own track, or else that of its item.
@@ -291,7 +293,6 @@ pub(super) fn expect_entry_fits(
     let room = &core.rooms[act.code];
 
     let song = Some(song.clone());
-    let kind =
-        room.judge_phrased(core.level, &command, act.by, song, act.times.effective_in(room))?;
+    let kind = room.judge_phrased(&command, act.by, song, act.times.effective_in(room))?;
     kind.map_or(Ok(()), |kind| core.expect_within_limits(act.code, &kind, act.by))
 }

@@ -8,20 +8,19 @@ use crate::command::Rejection;
 use crate::convert::Malformed;
 use crate::error_code::ErrorCode;
 use crate::ids::{EntryId, RoomCode, TrackId};
-use crate::level::FeatureLevel;
 use crate::library::{ITEMS_MAX, ItemId, PlaylistId};
 use crate::playlists::{
     BATCH_MAX, ENTRIES_MAX, Entry, NewEntry, OWN_ENTRIES_MAX, Playlist, Playlists,
 };
 use crate::reject;
+use crate::shard::Edited;
 use crate::shard::features::View;
 use crate::shard::uses::count_down;
-use crate::shard::{Core, Edited};
 use crate::wire::log::v1 as log;
 
 /// A song that the sender may add.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Song {
+pub(in crate::shard) enum Song {
     Item(ItemId),
     /// An upload that has no item yet.
     Track(TrackId),
@@ -54,7 +53,7 @@ impl Playlists {
         expect_assigned(list, &remove.entries, 0)?;
 
         if !remove.is_import {
-            self.remember_removals(cx, edit.id, &remove.entries);
+            cx.rules.playlists.remember_removals(self, edit.id, &remove.entries);
         }
         let removed = self.take_entries(cx, edit.id, &remove.entries, edit.now_unix);
         Ok(Count::of(removed))
@@ -124,11 +123,7 @@ impl Playlists {
     }
 
     /// Records the songs of the entries that a person is about to remove.
-    pub(super) fn remember_removals(&mut self, core: &Core, id: PlaylistId, entries: &[u32]) {
-        if core.level < FeatureLevel::IMPORTS {
-            return;
-        }
-
+    pub(in crate::shard) fn remember_removals(&mut self, id: PlaylistId, entries: &[u32]) {
         let list = &self.lists[&id];
         let owner = list.owner.clone();
         let present = entries.iter().filter(|entry| list.entries.contains(**entry));

@@ -13,7 +13,6 @@ use super::{Context, Edit, Holds, expect_at_most, invalid};
 use crate::answer::Count;
 use crate::author::User;
 use crate::command::Rejection;
-use crate::level::FeatureLevel;
 use crate::library::{Group, ItemId};
 use crate::playlists::{
     IMPORT_BATCH_MAX, Imported, MARKS_MAX, Mark, Marked, Playlists, RATINGS_MAX, Ratings, Subject,
@@ -89,9 +88,8 @@ impl Playlists {
 
         let unseen = all.iter().filter(|known| !known.is_seen).map(|known| known.subject);
         let earlier = self.ratings_for_change(cx, &edit.user, unseen);
-        let keeps_unseen = cx.level >= FeatureLevel::IMPORTS;
         all.retain(|known| {
-            known.is_seen || (keeps_unseen && earlier.imported(known.subject).is_some())
+            known.is_seen || cx.rules.playlists.was_imported(&earlier, known.subject)
         });
         Ok(all)
     }
@@ -170,9 +168,7 @@ impl Playlists {
             if is_first_in_run {
                 ratings.origins.remove(&subject);
             }
-            if core.level >= FeatureLevel::IMPORTS {
-                ratings.add_origins(subject, &record.origins);
-            }
+            core.rules.playlists.add_origins(ratings, subject, record);
         }
         stars
     }
@@ -200,7 +196,7 @@ impl Playlists {
             let id = self.likes_with_space(stars.songs.len(), edit)?;
             self.insert_by_date(cx, id, stars.songs, edit)?;
         }
-        self.backdate_likes(cx, &stars.dates, edit);
+        cx.rules.playlists.backdate_likes(self, &stars.dates, edit);
 
         for Star { liked: group, added_unix } in stars.groups {
             let marked = Marked { revision: self.revision, added_unix };
@@ -292,4 +288,8 @@ fn advance(
     run.records = run.records.saturating_add(batch.records.len() as u32);
     expect_at_most(run.records as usize, RATINGS_MAX, "records in an import")?;
     Ok(Some(run))
+}
+
+pub(in crate::shard) fn was_imported(earlier: &Ratings, subject: Subject) -> bool {
+    earlier.imported(subject).is_some()
 }

@@ -7,8 +7,8 @@ use crate::command::Rejection;
 use crate::convert::Malformed;
 use crate::denial::Denial;
 use crate::ids::check_text;
-use crate::level::FeatureLevel;
-use crate::playlists::{Mark, Playlist, Playlists};
+use crate::library::PlaylistId;
+use crate::playlists::{Mark, Playlists};
 use crate::reject;
 use crate::shard::{Applied, Core, Times};
 use crate::wire::log::v1 as log;
@@ -125,13 +125,7 @@ impl Playlists {
         edit: &Edit,
         note: impl FnOnce(&mut log::EditRun),
     ) {
-        let is_shared = |list: &Playlist| {
-            !list.editors.is_empty() || self.followers(Mark::Playlist(list.id)).next().is_some()
-        };
-        if core.level < FeatureLevel::DAILY
-            || !self.lists.get(&edit.id).is_some_and(|list| is_shared(list))
-            || self.expect_records(1, []).is_err()
-        {
+        if !core.rules.playlists.is_shared(self, edit.id) || self.expect_records(1, []).is_err() {
             return;
         }
 
@@ -152,6 +146,12 @@ impl Playlists {
         runs.drain(..runs.len().saturating_sub(RUNS_MAX));
         self.put_edit_runs(edit.id, runs);
         self.ensure_inbox(&edit.user);
+    }
+
+    /// Whether a playlist has editors or followers.
+    pub(in crate::shard) fn is_shared(&self, id: PlaylistId) -> bool {
+        let Some(list) = self.lists.get(&id) else { return false };
+        !list.editors.is_empty() || self.followers(Mark::Playlist(id)).next().is_some()
     }
 
     /// Hides an item of the inbox up to its serial. Only the most recent dismissals are kept.

@@ -11,7 +11,6 @@ use crate::command::Rejection;
 use crate::convert::Malformed;
 use crate::denial::Denial;
 use crate::ids::{PersonId, RoomCode};
-use crate::level::FeatureLevel;
 use crate::library::{PlaylistId, Selection};
 use crate::people::{Person, may_invite};
 use crate::playlists::{EDITORS_MAX, INBOX_SECS, Playlists, Visibility};
@@ -95,13 +94,16 @@ impl Playlists {
     }
 
     /// Notifies somebody that the owner has made them an editor.
-    pub(super) fn announce_editor(&mut self, cx: &mut dyn Context, editor: &User, edit: &Edit) {
-        if cx.level >= FeatureLevel::DAILY {
-            let notice = self.new_invitation(edit.id.to_string(), EDITOR, edit);
-            let notice = StoredInvitation { granted: true, ..notice };
-            // They are an editor even if they have no inbox, or no space in it.
-            let _ = self.deliver_invitation(cx, editor, notice);
-        }
+    pub(in crate::shard) fn announce_editor(
+        &mut self,
+        cx: &mut dyn Context,
+        editor: &User,
+        edit: &Edit,
+    ) {
+        let notice = self.new_invitation(edit.id.to_string(), EDITOR, edit);
+        let notice = StoredInvitation { granted: true, ..notice };
+        // They are an editor even if they have no inbox, or no space in it.
+        let _ = self.deliver_invitation(cx, editor, notice);
     }
 
     /// Withdraws an invitation to edit a playlist, so that an editor who leaves or is removed can't
@@ -119,10 +121,7 @@ impl Playlists {
 
     /// Withdraws all invitations that an account has sent. A notice to an editor stays, since it
     /// grants nothing.
-    pub(in crate::shard) fn end_invitations_of(&mut self, core: &Core, person: PersonId) {
-        if core.level < FeatureLevel::TRUST {
-            return;
-        }
+    pub(in crate::shard) fn end_invitations_of(&mut self, person: PersonId) {
         let sender = User::Person(person).to_string();
         self.withdraw_invitations(|invitation| invitation.sender == sender && !invitation.granted);
     }

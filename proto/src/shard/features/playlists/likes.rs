@@ -8,11 +8,9 @@ use super::{Context, Edit, Holds, expect_at_most, invalid};
 use crate::answer::Count;
 use crate::command::Rejection;
 use crate::ids::TrackId;
-use crate::level::FeatureLevel;
 use crate::library::{ItemId, PlaylistId};
 use crate::playlists::{Entry, MARKS_MAX, Mark, Marked, Playlist, Playlists, Visibility};
 use crate::reject;
-use crate::shard::Core;
 use crate::shard::features::View;
 use crate::wire::log::v1 as log;
 
@@ -32,7 +30,7 @@ impl<T> Star<T> {
 
 impl Playlists {
     /// Adds or removes likes and marks, and returns how many of them have changed.
-    pub(super) fn set_likes(
+    pub(in crate::shard) fn set_likes(
         &mut self,
         cx: &mut dyn Context,
         set: &log::SetLikes,
@@ -48,9 +46,7 @@ impl Playlists {
         if set.undo {
             Ok(self.unlike(cx, &songs, &marks, edit))
         } else {
-            let has_dates = cx.level >= FeatureLevel::IMPORTS;
-            let dates = if has_dates { &set.liked_unix[..] } else { &[] };
-            self.like(cx, &songs, dates, marks, edit)
+            self.like(cx, &songs, &set.liked_unix, marks, edit)
         }
     }
 
@@ -102,7 +98,7 @@ impl Playlists {
             }
         }
 
-        self.backdate_likes(cx, &dates, edit);
+        cx.rules.playlists.backdate_likes(self, &dates, edit);
 
         let marked = Marked { revision: self.revision, added_unix: edit.now_unix };
         for mark in &marks {
@@ -140,11 +136,8 @@ impl Playlists {
 
     /// Moves the sender's likes back to these dates, where those are earlier. A first import may
     /// have had no dates.
-    pub(super) fn backdate_likes(&mut self, core: &Core, dates: &BTreeMap<Song, i64>, edit: &Edit) {
+    pub(in crate::shard) fn backdate_likes(&mut self, dates: &BTreeMap<Song, i64>, edit: &Edit) {
         let Some(id) = self.likes_of(&edit.user).map(|likes| likes.id) else { return };
-        if core.level < FeatureLevel::LIKE_DATES {
-            return;
-        }
 
         let mut moved = Vec::new();
         for (song, &added_unix) in dates {
@@ -205,7 +198,7 @@ impl Playlists {
 
         let unliked = match self.likes_of(&edit.user).map(|likes| likes.id) {
             Some(id) if !entries.is_empty() => {
-                self.remember_removals(cx, id, &entries);
+                cx.rules.playlists.remember_removals(self, id, &entries);
                 self.take_entries(cx, id, &entries, edit.now_unix)
             }
             _ => 0,

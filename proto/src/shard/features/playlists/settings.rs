@@ -109,7 +109,7 @@ impl Playlists {
         }
 
         for user in added {
-            self.announce_editor(cx, user, edit);
+            cx.rules.playlists.announce_editor(self, cx, user, edit);
         }
         for user in removed {
             self.end_editor_invitation(user, edit.id);
@@ -132,7 +132,7 @@ impl Playlists {
             self.expect_owner(cx.view(self), edit)?;
         }
 
-        self.copy_to_trash(cx, edit, aged);
+        cx.rules.playlists.copy_to_trash(self, cx, edit, aged);
         self.drop_playlist(cx, edit.id);
         Ok(())
     }

@@ -11,7 +11,6 @@ use super::{Edit, Holds};
 use crate::author::User;
 use crate::command::Rejection;
 use crate::error_code::ErrorCode;
-use crate::level::FeatureLevel;
 use crate::library::PlaylistId;
 use crate::playlists::trash::{Deleted, KEEP_DAYS, Usage};
 use crate::playlists::{
@@ -41,10 +40,12 @@ impl Playlists {
     }
 
     /// Keeps a copy of a playlist that the caller is about to drop.
-    pub(super) fn copy_to_trash(&mut self, cx: &mut dyn Holds, edit: &Edit, aged: SharedTime) {
-        if cx.level < FeatureLevel::TRASH {
-            return;
-        }
+    pub(in crate::shard) fn copy_to_trash(
+        &mut self,
+        cx: &mut dyn Holds,
+        edit: &Edit,
+        aged: SharedTime,
+    ) {
         let Some(list) = self.lists.get(&edit.id) else { return };
         let list = Arc::new(Playlist {
             visibility: Visibility::Private,

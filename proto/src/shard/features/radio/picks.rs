@@ -10,7 +10,6 @@ use crate::command::{Command, Rejection};
 use crate::convert::Malformed;
 use crate::event::{Event, EventKind, Repeat};
 use crate::ids::{EntryId, RoomCode, check_text, check_user_name};
-use crate::level::FeatureLevel;
 use crate::library::radio::{Radio, Station};
 use crate::library::{ItemId, Viewer};
 use crate::limits::NOTE_CHARS_MAX;
@@ -82,10 +81,8 @@ pub(in crate::shard) fn pick_song(
 
     let room = Arc::clone(&cx.rooms[code]);
     cx.radio_mut().add_pick(&room, entry, times.effective_in(&room));
-    if cx.level >= FeatureLevel::PHRASES {
-        let reason = log::StoredReason { note: text, phrase: pick.reason_phrase.clone() };
-        cx.radio_mut().add_reason(&room, reason);
-    }
+    let reason = log::StoredReason { note: text, phrase: pick.reason_phrase.clone() };
+    cx.rules.playback.add_reason(cx.radio_mut(), &room, reason);
     cx.mark_item_used(ItemId(pick.item), times.aged);
 
     let revision = events.last().map_or(0, |event| event.revision.0);

@@ -6,7 +6,6 @@ use crate::author::{Author, User};
 use crate::command::{Command, RoomCommand};
 use crate::event::EventKind;
 use crate::ids::RoomCode;
-use crate::level::FeatureLevel;
 use crate::rules::{Setting, Switch};
 use crate::shard::{Applied, Core, Times};
 use crate::wire::log::v1::{StoredSchedule, StoredTime};
@@ -22,9 +21,7 @@ impl Schedules {
     /// Whether a room's times would move to a new personal room if it ended.
     pub fn keeps_times(&self, core: &Core, code: &RoomCode) -> bool {
         let may_schedule = |creator: &Author| self.may_schedule(core, code, creator).is_ok();
-        core.level >= FeatureLevel::ALARMS
-            && core.is_personal(code)
-            && may_schedule(core.rooms[code].created_by())
+        core.is_personal(code) && may_schedule(core.rooms[code].created_by())
     }
 
     /// The alarms that would lose their room if this command succeeded.

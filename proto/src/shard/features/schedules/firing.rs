@@ -7,14 +7,13 @@ use super::context::atomically;
 use super::misses::reason_of;
 use super::open_start::Begun;
 use super::times::Action;
-use super::{Context, Schedules, speakers};
+use super::{Context, Schedules};
 use crate::author::{Author, User};
 use crate::command::{Command, Rejection};
 use crate::convert::Malformed;
 use crate::error_code::ErrorCode;
 use crate::event::EventKind;
 use crate::ids::RoomCode;
-use crate::level::FeatureLevel;
 use crate::live::{Hold, Kind};
 use crate::phrase;
 use crate::phrase::Phrased;
@@ -73,43 +72,60 @@ impl Schedules {
         applied: &mut Applied,
     ) -> Result<(), Rejection> {
         let Act { code, times, .. } = act;
-        let (at, stored) = self.mark_occurrence_done(code, fire)?;
+        let stored = self.mark_occurrence_done(code, fire)?;
         let time = stored.time.clone().unwrap_or_default();
 
         let now_unix = now_unix.saturating_add(secs_waited(fire, times));
         let is_late = now_unix.saturating_sub(fire.due_unix) > FireTime::LATE_SECS_MAX;
-        let times = Times { is_scheduled: cx.level >= FeatureLevel::SCHEDULED, ..times };
+        let times = cx.rules.schedules.as_scheduled(times);
 
         let (has_fired, problems) = if !fire.failure.is_empty() {
             (false, vec![Phrased::from_wire(&fire.failure, &fire.failure_phrase)])
         } else if is_late {
-            match self.close_late(cx, &stored, fire, Act { times, ..act }, applied) {
+            let act = Act { times, ..act };
+            match cx.rules.schedules.close_late(self, cx, &stored, fire, act, applied) {
                 Some(left_out) => (true, left_out),
                 None => (false, vec![phrase!(too_late, "{TOO_LATE}")]),
             }
         } else {
             let by = &self.scheduler_of(cx, code, &stored)?;
             let act = Act { code, by, times };
-            let mut problems = self.perform(cx, &time, fire, now_unix, act, applied)?;
+            let problems = self.perform(cx, &time, fire, now_unix, act, applied)?;
 
             // The room has moved on, so an earlier start calls no more speakers.
             self.schedule_mut(code).open_start = None;
-            if cx.level >= FeatureLevel::ALARMS && Action::of(&time)? == Action::Start {
+            if Action::of(&time)? == Action::Start {
                 // The open start records its own outcome.
                 let begun = Begun { stored: &stored, fire, now_unix, problems };
-                self.open_start(cx, begun, act, applied);
-                self.begin_alarm(cx, fire, act);
+                cx.rules.schedules.open_start(self, cx, begun, act, applied);
+                cx.rules.schedules.begin_alarm(self, cx, fire, act);
                 return Ok(());
             }
-            problems.extend(speakers::send_all(cx, &time, act, applied));
             (true, problems)
         };
 
+        let begun = Begun { stored: &stored, fire, now_unix, problems };
+        self.record_outcome(cx, code, begun, has_fired);
+        Ok(())
+    }
+
+    /// Records when a time has fired, if it has, and a miss if there were problems.
+    pub(in crate::shard) fn record_outcome(
+        &mut self,
+        core: &Core,
+        code: &RoomCode,
+        begun: Begun<'_>,
+        has_fired: bool,
+    ) {
+        let Begun { stored, fire, now_unix, problems } = begun;
         let schedule = self.schedule_mut(code);
-        if has_fired && let Some(time) = &mut schedule.times[at].time {
+        let mut times = schedule.times.iter_mut().filter_map(|stored| stored.time.as_mut());
+        if has_fired && let Some(time) = times.find(|time| time.id == fire.id) {
             time.fired_unix = now_unix;
         }
+
         if let Some(reason) = reason_of(problems) {
+            let time = stored.time.clone().unwrap_or_default();
             let miss = MissedTime {
                 time: time.id,
                 due_unix: fire.due_unix,
@@ -117,18 +133,16 @@ impl Schedules {
                 partly: has_fired,
                 ..MissedTime::default()
             };
-            schedule.add_miss(miss, reason, cx.level);
+            schedule.add_miss(core, miss, reason);
         }
-        Ok(())
     }
 
-    /// Marks a pending occurrence as done. Returns the index of its time in the schedule, and that
-    /// time as it was before.
+    /// Marks a pending occurrence as done. Returns its time as it was before.
     fn mark_occurrence_done(
         &mut self,
         code: &RoomCode,
         fire: &FireTime,
-    ) -> Result<(usize, StoredTime), Rejection> {
+    ) -> Result<StoredTime, Rejection> {
         let is_pending = |stored: &StoredTime| {
             stored.id() == fire.id
                 && stored.version == fire.version
@@ -141,13 +155,13 @@ impl Schedules {
 
         let stored = schedule.times[at].clone();
         schedule.times[at].settle(fire.date);
-        Ok((at, stored))
+        Ok(stored)
     }
 
     /// Leaves the room as a pause or a last song would have if it had fired in time. Returns what
     /// had to be left out, or `None` if the time is a start or can't be performed, which the caller
     /// records as a miss.
-    fn close_late(
+    pub(in crate::shard) fn close_late(
         &self,
         cx: &mut dyn Context,
         stored: &StoredTime,
@@ -157,7 +171,7 @@ impl Schedules {
     ) -> Option<Vec<Phrased>> {
         let time = stored.time.as_ref()?;
         let action = Action::of(time).ok()?;
-        if cx.level < FeatureLevel::SCHEDULED || action == Action::Start {
+        if action == Action::Start {
             return None;
         }
         let by = self.scheduler_of(cx, act.code, stored).ok()?;
@@ -181,20 +195,8 @@ impl Schedules {
         applied: &mut Applied,
     ) -> Result<Vec<Phrased>, Rejection> {
         let mut problems = self.perform(cx, time, fire, fire.due_unix, act, applied)?;
-        if Action::of(time)? != Action::LastSong {
-            return Ok(problems);
-        }
-
-        // The last song would be over by now.
-        if cx.level >= FeatureLevel::ALARMS {
-            problems.extend(dropped_announcements(cx, act));
-            let events = cx.end_evening(act);
-            applied.events.push((act.code.clone(), events));
-        } else {
-            let room = &cx.rooms[act.code];
-            if let Some(entry) = room.at(act.times.effective_in(room)).entry {
-                apply_command(cx, &Command::Skip { entry: entry.id }, act, applied)?;
-            }
+        if Action::of(time)? == Action::LastSong {
+            problems.extend(cx.rules.schedules.end_last_song(cx, act, applied)?);
         }
         Ok(problems)
     }
@@ -215,22 +217,18 @@ impl Schedules {
 
         let mut problems = Vec::new();
         match Action::of(time)? {
-            Action::Pause => pause(cx, Act { by: &Author::schedule(), ..act }, applied)?,
+            Action::Pause => {
+                let act = Act { by: &Author::schedule(), ..act };
+                apply_command(cx, &Command::Pause { entry: None }, act, applied)?;
+                cx.rules.schedules.take_over_pause(cx, act, applied);
+            }
             Action::LastSong => {
                 cx.set_last_song(&party, Requests::Closed, by, times, applied)?;
-
-                // Nobody may be there to stop the sender at closing time.
-                let pipe = cx.rooms[code].live().filter(|live| live.kind != Kind::Station);
-                if let Some(entry) = pipe.map(|live| live.stream)
-                    && cx.level >= FeatureLevel::ALARMS
-                {
-                    apply_command(cx, &Command::Skip { entry }, act, applied)?;
-                }
+                cx.rules.schedules.end_pipe(cx, act, applied)?;
             }
             Action::Start => {
-                if cx.level >= FeatureLevel::ALARMS && cx.evenings().is_new_evening(code, now_unix)
-                {
-                    problems.extend(dropped_announcements(cx, act));
+                if cx.evenings().is_new_evening(code, now_unix) {
+                    problems.extend(cx.rules.schedules.dropped_announcements(cx, act));
                 }
                 // A start opens the requests that the last song has closed.
                 cx.set_last_song(&party, Requests::Open, by, times, applied)?;
@@ -275,7 +273,7 @@ impl Schedules {
 
         let list = fire.list.as_ref().ok_or(Malformed::Missing("the list"))?;
         let problem = end_paused_pipe(cx, act, applied)?;
-        end_interrupted_station(cx, act, applied)?;
+        cx.rules.schedules.end_interrupted_station(cx, act, applied)?;
         cx.change_order(list, Proposal { sender: &sender, caller: None, times, applied })?;
         Ok(problem)
     }
@@ -289,7 +287,7 @@ fn secs_waited(fire: &FireTime, times: Times) -> i64 {
 }
 
 /// Describes the announcements that are dropped unplayed when an evening ends.
-fn dropped_announcements(core: &Core, act: Act<'_>) -> Vec<Phrased> {
+pub(in crate::shard) fn dropped_announcements(core: &Core, act: Act<'_>) -> Vec<Phrased> {
     let room = &core.rooms[act.code];
     let queue = room.queue_at(act.times.effective_in(room));
     let announcements = queue.iter().filter(|entry| entry.added_by.is_announcement());
@@ -304,18 +302,38 @@ fn dropped_announcements(core: &Core, act: Act<'_>) -> Vec<Phrased> {
         .collect()
 }
 
-/// Pauses a room. If it is already paused, the schedule takes over that pause, because some pauses
-/// end by themselves: an idle one, and that of a host that quit.
-fn pause(cx: &mut dyn Context, act: Act<'_>, applied: &mut Applied) -> Result<(), Rejection> {
-    apply_command(cx, &Command::Pause { entry: None }, act, applied)?;
-
+/// Makes the schedule the author of a room's pause, because some pauses end by themselves: an idle
+/// one, and that of a host that quit.
+pub(in crate::shard) fn take_over_pause(cx: &mut dyn Context, act: Act<'_>, applied: &mut Applied) {
     let is_own = cx.rooms[act.code].stopped().is_some_and(|pause| pause.by.is_schedule());
-    if cx.level >= FeatureLevel::SCHEDULED && !is_own {
+    if !is_own {
         let paused = EventKind::Paused { nobody_listening: false };
         let event = cx.append(act.code, paused, act.by, act.times);
         applied.events.push((act.code.clone(), vec![event]));
     }
-    Ok(())
+}
+
+/// Ends the evening of a last song that would be over by now. Returns what had to be left out.
+pub(in crate::shard) fn end_last_song(
+    cx: &mut dyn Context,
+    act: Act<'_>,
+    applied: &mut Applied,
+) -> Vec<Phrased> {
+    let dropped = dropped_announcements(cx, act);
+    let events = cx.end_evening(act);
+    applied.events.push((act.code.clone(), events));
+    dropped
+}
+
+/// Ends a pipe or a capture, because nobody may be there to stop its sender at closing time.
+pub(in crate::shard) fn end_pipe(
+    cx: &mut dyn Context,
+    act: Act<'_>,
+    applied: &mut Applied,
+) -> Result<(), Rejection> {
+    let pipe = cx.rooms[act.code].live().filter(|live| live.kind != Kind::Station);
+    let Some(entry) = pipe.map(|live| live.stream) else { return Ok(()) };
+    apply_command(cx, &Command::Skip { entry }, act, applied)
 }
 
 /// Starts a saved radio station as the room's live sound, with the default delay.
@@ -365,21 +383,19 @@ fn end_paused_pipe(
 
 /// Ends a station that a request has interrupted. That request makes way for the list, and the
 /// station would then resume.
-fn end_interrupted_station(
+pub(in crate::shard) fn end_interrupted_station(
     cx: &mut dyn Context,
     act: Act<'_>,
     applied: &mut Applied,
 ) -> Result<(), Rejection> {
     let station = cx.rooms[act.code].live().filter(|live| live.hold == Some(Hold::Interrupted));
     match station.map(|live| live.stream) {
-        Some(entry) if cx.level >= FeatureLevel::ALARMS => {
-            apply_command(cx, &Command::Skip { entry }, act, applied)
-        }
-        _ => Ok(()),
+        Some(entry) => apply_command(cx, &Command::Skip { entry }, act, applied),
+        None => Ok(()),
     }
 }
 
-fn apply_command(
+pub(in crate::shard) fn apply_command(
     cx: &mut dyn Context,
     command: &Command,
     act: Act<'_>,

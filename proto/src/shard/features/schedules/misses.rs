@@ -1,8 +1,8 @@
 //! *Misses*: the occurrences of times that did not fire, or fired only in part.
 
-use crate::level::FeatureLevel;
 use crate::phrase;
 use crate::phrase::Phrased;
+use crate::shard::Core;
 use crate::wire::log::v1::StoredSchedule;
 use crate::wire::v1::MissedTime;
 
@@ -11,17 +11,12 @@ const REASON_CHARS_MAX: usize = 400;
 
 impl StoredSchedule {
     /// Adds a miss, and returns the number that it got.
-    pub(super) fn add_miss(
-        &mut self,
-        miss: MissedTime,
-        reason: Phrased,
-        level: FeatureLevel,
-    ) -> u64 {
+    pub(super) fn add_miss(&mut self, core: &Core, miss: MissedTime, reason: Phrased) -> u64 {
         self.last_miss += 1;
         let miss = MissedTime {
             number: self.last_miss,
             reason: reason.english.chars().take(REASON_CHARS_MAX).collect(),
-            reason_phrase: reason.phrase.to_stored(level),
+            reason_phrase: core.rules.storage.stored_phrase(&reason.phrase),
             ..miss
         };
         push_bounded(&mut self.misses, miss, MISSES_MAX);

@@ -46,7 +46,7 @@ impl Schedules {
     }
 
     /// Makes the speakers that are running play the room, and keeps the start open for the others.
-    pub(super) fn open_start(
+    pub(in crate::shard) fn open_start(
         &mut self,
         cx: &mut dyn Context,
         begun: Begun<'_>,
@@ -71,7 +71,7 @@ impl Schedules {
             ..OpenStart::default()
         };
         for problem in problems {
-            start.add_problem(problem, cx.level);
+            cx.rules.schedules.add_problem(&mut start, problem);
         }
 
         let mut monitor = Monitor { schedules: self, cx, applied, act, time, start, now_unix };
@@ -106,12 +106,10 @@ impl Schedules {
 }
 
 impl OpenStart {
-    fn add_problem(&mut self, problem: Phrased, level: FeatureLevel) {
-        if level >= FeatureLevel::PHRASES {
-            // The start may have begun at a lower level.
-            self.problem_phrases.resize(self.problems.len(), Vec::new());
-            self.problem_phrases.push(problem.phrase.to_stored(level));
-        }
+    pub(in crate::shard) fn add_problem(&mut self, problem: Phrased) {
+        // A stored start may have problems without phrases.
+        self.problem_phrases.resize(self.problems.len(), Vec::new());
+        self.problem_phrases.push(problem.phrase.to_stored(FeatureLevel::CURRENT));
         self.problems.push(problem.english);
     }
 
@@ -136,12 +134,12 @@ struct Monitor<'a> {
     now_unix: i64,
 }
 
-/// A start whose music has just begun.
-pub(super) struct Begun<'a> {
+/// An occurrence whose action has just been tried.
+pub(in crate::shard) struct Begun<'a> {
     pub stored: &'a StoredTime,
     pub fire: &'a FireTime,
     pub now_unix: i64,
-    /// What had to be left out of the music.
+    /// What went wrong, or had to be left out.
     pub problems: Vec<Phrased>,
 }
 
@@ -234,7 +232,7 @@ impl Monitor<'_> {
                 Call::Answered | Call::Preparing => {}
                 Call::Refused(refusal) => {
                     let problem = speakers::problem(&speaker.name, refusal.into());
-                    self.start.add_problem(problem, self.cx.level);
+                    self.cx.rules.schedules.add_problem(&mut self.start, problem);
                     continue;
                 }
             }
@@ -292,14 +290,15 @@ impl Monitor<'_> {
                 partly: !status.is_unheard,
                 ..MissedTime::default()
             };
-            start.miss = schedule.add_miss(miss, reason, self.cx.level);
+            start.miss = schedule.add_miss(self.cx, miss, reason);
         }
     }
 
     /// The parts of the reason of the start's miss. There are none if all is well.
     fn problems(&self, status: Status) -> Vec<Phrased> {
         if status.is_unheard
-            && let Some(problem) = self.station_problem()
+            && let Some(problem) =
+                self.cx.rules.schedules.station_problem(self.cx, self.time, self.act.code)
         {
             return vec![problem];
         }
@@ -330,17 +329,6 @@ impl Monitor<'_> {
         problems
     }
 
-    /// Why the time's station has failed, if it has. No speaker could have played it then.
-    fn station_problem(&self) -> Option<Phrased> {
-        if self.cx.level < FeatureLevel::CROSSFADE || self.time.station().is_none() {
-            return None;
-        }
-
-        let failed = self.cx.live_failure(self.act.code)?;
-        let why = Phrased::from_wire(&failed.problem, &failed.problem_phrase);
-        Some(phrase!(station_unplayable, "the station failed: {why}").because(why))
-    }
-
     fn keep_open(self) {
         self.schedules.schedule_mut(self.act.code).open_start = Some(self.start);
     }
@@ -350,4 +338,16 @@ impl Monitor<'_> {
     fn person(&self) -> Option<PersonId> {
         self.act.by.id()
     }
+}
+
+/// Why a time's station has failed, if it has. No speaker could have played it then.
+pub(in crate::shard) fn station_problem(
+    cx: &dyn Context,
+    time: &WeeklyTime,
+    code: &RoomCode,
+) -> Option<Phrased> {
+    time.station()?;
+    let failed = cx.live_failure(code)?;
+    let why = Phrased::from_wire(&failed.problem, &failed.problem_phrase);
+    Some(phrase!(station_unplayable, "the station failed: {why}").because(why))
 }

@@ -7,7 +7,6 @@
 use super::{Context, Schedules};
 use crate::command::{Command, Rejection};
 use crate::ids::{PersonId, RoomCode};
-use crate::level::FeatureLevel;
 use crate::reject;
 use crate::room::Room;
 use crate::shard::features::Act;
@@ -48,8 +47,13 @@ impl Schedules {
     }
 
     /// Records that a start has begun, if it is an alarm. Its owner's sleep timer must not end it.
-    pub(super) fn begin_alarm(&mut self, cx: &mut dyn Context, fire: &FireTime, act: Act<'_>) {
-        if cx.level < FeatureLevel::SNOOZE || !cx.is_personal(act.code) {
+    pub(in crate::shard) fn begin_alarm(
+        &mut self,
+        cx: &mut dyn Context,
+        fire: &FireTime,
+        act: Act<'_>,
+    ) {
+        if !cx.is_personal(act.code) {
             return;
         }
         if let Some(owner) = act.by.id() {

@@ -84,28 +84,6 @@ fn find(house: &[HouseSpeaker], asked: &ScheduledSpeaker) -> Result<ScheduledSpe
     Err(Rejection::for_programs(ErrorCode::Invalid, message))
 }
 
-/// Sends the room to each speaker that can play it, and returns why the others cannot. From
-/// [`FeatureLevel::ALARMS`](crate::level::FeatureLevel::ALARMS) on, an open start does this
-/// instead.
-pub(super) fn send_all(
-    cx: &mut dyn Context,
-    time: &WeeklyTime,
-    act: Act<'_>,
-    applied: &mut Applied,
-) -> Vec<Phrased> {
-    let Act { code, by, times } = act;
-    let Some(person) = by.id() else { return Vec::new() };
-
-    let mut problems = Vec::new();
-    for ScheduledSpeaker { id, name } in &time.speakers {
-        let call = HouseCall { person, speaker: id, room: code, volume: time.volume };
-        if let Err(refusal) = cx.send_house_speaker(call, times, applied) {
-            problems.push(problem(name, refusal.into()));
-        }
-    }
-    problems
-}
-
 /// What has become of a speaker that an open start waits for.
 pub(super) enum Call {
     /// It is not running.
@@ -162,6 +140,6 @@ pub(super) fn first_idle(
 }
 
 /// The message that reports why a speaker did not play.
-pub(super) fn problem(speaker: &str, why: Phrased) -> Phrased {
+pub(in crate::shard) fn problem(speaker: &str, why: Phrased) -> Phrased {
     phrase!(speaker_silent, "it did not play on {speaker}: {why}", speaker).because(why)
 }

@@ -8,7 +8,6 @@ use crate::convert::Malformed;
 use crate::denial::Denial;
 use crate::error_code::ErrorCode;
 use crate::ids::check_text;
-use crate::level::FeatureLevel;
 use crate::library::Selection;
 use crate::limits::TAG_BYTES_MAX;
 use crate::reject;
@@ -53,7 +52,7 @@ impl WeeklyTime {
     /// The value of `list` that means the first daily mix of the day on which the time fires.
     pub const DAILY_MIX: &'static str = "daily-mix";
 
-    /// Whether its `list` is a station or the daily mix. Both need [`FeatureLevel::SCHEDULED`].
+    /// Whether its `list` is a station or the daily mix.
     pub fn has_station_or_mix(&self) -> bool {
         self.station().is_some() || self.list == Self::DAILY_MIX
     }
@@ -88,7 +87,7 @@ impl Schedules {
         now_unix: i64,
         act: Act<'_>,
     ) -> Result<u64, Rejection> {
-        check(asked, core.level)?;
+        check(core, asked)?;
 
         let mut time = WeeklyTime { next_unix: 0, fired_unix: 0, ..asked.clone() };
         time.list_title_phrase.clear();
@@ -161,7 +160,7 @@ impl StoredTime {
 }
 
 /// Validates a time. The node has already checked that its zone exists.
-fn check(time: &WeeklyTime, level: FeatureLevel) -> Result<(), Rejection> {
+fn check(core: &Core, time: &WeeklyTime) -> Result<(), Rejection> {
     if time.days.is_empty() || time.days.iter().any(|day| !(1..=7).contains(day)) {
         return Err(reject!(
             Invalid::choose_day,
@@ -178,8 +177,8 @@ fn check(time: &WeeklyTime, level: FeatureLevel) -> Result<(), Rejection> {
         return Err(invalid("only `start` takes music or speakers"));
     }
     if has_music {
-        let is_known = Selection::parse(&time.list).is_some()
-            || (level >= FeatureLevel::SCHEDULED && time.has_station_or_mix());
+        let is_known =
+            Selection::parse(&time.list).is_some() || core.rules.schedules.has_station_or_mix(time);
         if !is_known {
             return Err(reject!(Invalid::choose_music, "choose the music that this time starts"));
         }

@@ -4,7 +4,6 @@
 use super::times::Action;
 use super::{Schedules, firing};
 use crate::ids::{PersonId, RoomCode};
-use crate::level::FeatureLevel;
 use crate::phrase;
 use crate::phrase::Phrased;
 use crate::shard::Core;
@@ -88,8 +87,7 @@ fn speaker_warnings(
         return named.filter_map(|speaker| absence_of(core, speakers, person, speaker)).collect();
     }
 
-    let can_wake = core.level >= FeatureLevel::ALARMS
-        && speakers.wakeable_speakers(core, person, code).next().is_some();
+    let can_wake = speakers.wakeable_speakers(core, person, code).next().is_some();
     if can_wake || speakers.has_house_speaker_in(core, person, code) {
         return Vec::new();
     }

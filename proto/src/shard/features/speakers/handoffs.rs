@@ -5,7 +5,6 @@ use crate::command::Rejection;
 use crate::convert::Malformed;
 use crate::denial::Denial;
 use crate::ids::{PersonId, check_text};
-use crate::level::FeatureLevel;
 use crate::limits::TAG_BYTES_MAX;
 use crate::shard::Core;
 use crate::speakers::{SPEAKERS_MAX, Speakers};
@@ -79,7 +78,7 @@ impl Speakers {
     /// speakers in that room stop at the same instant.
     pub(super) fn take(
         &self,
-        level: FeatureLevel,
+        core: &Core,
         account: &mut AccountSpeakers,
         take: &wire::TakeSoundRequest,
         now_ms: i64,
@@ -92,9 +91,7 @@ impl Speakers {
         }
 
         let is_asked = taker.asked_room == taker.room;
-        let latest_wins = level >= FeatureLevel::LATEST_HANDOFF;
-        let matches_request = is_asked && taker.asked_also == take.also;
-        let is_overtaken = latest_wins && take.was_asked && !matches_request;
+        let is_overtaken = core.rules.speakers.is_overtaken(&taker, take);
 
         // The speaker learns from the raised number that its answer has come too late. One that
         // sounds may only have lost the request when it was dropped, so its answer still counts.
@@ -128,15 +125,30 @@ impl Speakers {
             }
         }
 
-        // If the taker was asked, the requests that still stand were made after its own.
-        if latest_wins && silences_others && !is_asked && !take.was_asked {
-            cancel_requests(account, &taker.room);
-        }
         if silences_others {
+            core.rules.speakers.cancel_earlier_requests(account, &taker, take);
             account.moved = self.revision.saturating_add(1);
         }
         account.enforce(self.cap, &taker.id, at_ms);
         Ok(())
+    }
+}
+
+/// Whether a speaker answers a request that a later hand-off has cancelled or changed.
+pub(in crate::shard) fn is_overtaken(taker: &wire::Speaker, take: &wire::TakeSoundRequest) -> bool {
+    let matches_request = taker.asked_room == taker.room && taker.asked_also == take.also;
+    take.was_asked && !matches_request
+}
+
+/// Cancels the requests for a room whose sound a speaker has taken by itself. If it was asked, the
+/// requests that still stand were made after its own.
+pub(in crate::shard) fn cancel_earlier_requests(
+    account: &mut AccountSpeakers,
+    taker: &wire::Speaker,
+    take: &wire::TakeSoundRequest,
+) {
+    if taker.asked_room != taker.room && !take.was_asked {
+        cancel_requests(account, &taker.room);
     }
 }
 
@@ -148,14 +160,12 @@ fn cancel_requests(account: &mut AccountSpeakers, room: &str) {
 
 /// Changes a speaker's volume or muting, or stops it.
 pub(super) fn adjust(
-    level: FeatureLevel,
+    core: &Core,
     account: &mut AccountSpeakers,
     change: &wire::AdjustSpeakerRequest,
     now_ms: i64,
 ) -> Result<(), Rejection> {
-    let may_inherit = account.get(&change.speaker).is_some_and(|run| {
-        !run.sounds && account.sounding().any(|earlier| is_same_player(earlier, run))
-    });
+    let may_inherit = core.rules.speakers.may_inherit(account, &change.speaker);
 
     let speaker = account.expect_mut(&change.speaker)?;
     speaker.volume = checked_volume(change.volume.unwrap_or(speaker.volume))?;
@@ -163,7 +173,7 @@ pub(super) fn adjust(
     if change.stop {
         speaker.stop(now_ms);
         speaker.clear_request();
-        speaker.stays_silent |= may_inherit && level >= FeatureLevel::LATEST_HANDOFF;
+        speaker.stays_silent |= may_inherit;
     }
 
     // A house speaker plays only rooms, and other accounts may adjust it.
@@ -171,6 +181,12 @@ pub(super) fn adjust(
         adjust_local_playback(speaker, change)?;
     }
     Ok(())
+}
+
+/// Whether a speaker waits in silence for an earlier run of the same player.
+pub(in crate::shard) fn may_inherit(account: &AccountSpeakers, id: &str) -> bool {
+    let Some(run) = account.get(id) else { return false };
+    !run.sounds && account.sounding().any(|earlier| is_same_player(earlier, run))
 }
 
 /// Records what a speaker plays outside any room, or that it is asked to pause that.
@@ -196,7 +212,7 @@ fn adjust_local_playback(
 /// A player that was restarted after a crash has waited in silence for its predecessor, and now
 /// inherits the sound, no louder than that was. One that was started to stay silent does not, so
 /// that a power cut starts no music.
-pub(super) fn remove_dead(level: FeatureLevel, account: &mut AccountSpeakers, id: &str) {
+pub(super) fn remove_dead(core: &Core, account: &mut AccountSpeakers, id: &str) {
     let Some(index) = account.speakers.iter().position(|speaker| speaker.id == id) else { return };
     let dead = account.speakers.remove(index);
 
@@ -206,13 +222,15 @@ pub(super) fn remove_dead(level: FeatureLevel, account: &mut AccountSpeakers, id
         && !successor.sounds
         && !successor.stays_silent
     {
+        core.rules.speakers.inherit_volume(successor, &dead);
         successor.asked_room = dead.room;
         successor.asked_also = true;
-        if level >= FeatureLevel::LATEST_HANDOFF {
-            successor.volume = successor.volume.min(dead.volume);
-            successor.muted |= dead.muted;
-        }
     }
+}
+
+pub(in crate::shard) fn inherit_volume(successor: &mut wire::Speaker, dead: &wire::Speaker) {
+    successor.volume = successor.volume.min(dead.volume);
+    successor.muted |= dead.muted;
 }
 
 /// Whether two runs may be the same player before and after a restart.

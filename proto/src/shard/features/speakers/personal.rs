@@ -10,10 +10,10 @@ use crate::command::Rejection;
 use crate::convert::Malformed;
 use crate::event::EventKind;
 use crate::ids::{EntryId, PersonId, RoomCode};
-use crate::level::FeatureLevel;
 use crate::phrase::titles;
 use crate::room::{Action, Room};
 use crate::rules::{Access, Role, Setting, Switch};
+use crate::shard::Core;
 use crate::shard::answers::Sender;
 use crate::shard::{Applied, Times};
 use crate::speakers::Speakers;
@@ -49,15 +49,17 @@ impl Speakers {
         let sounding = account.sounding().find(|speaker| speaker.room == code.as_str());
         // Where others may be listening, only the idle pause stops the music.
         let is_alone = room.member_count() == 0 && room.settings().access == Access::Private;
-        let is_live = cx.level >= FeatureLevel::ALARMS && room.is_sounding();
         let is_abandoned =
-            was_sounding && sounding.is_none() && is_alone && (room.is_playing() || is_live);
+            was_sounding && sounding.is_none() && is_alone && cx.rules.speakers.is_sounding(room);
         let is_new_and_silent =
             matches!(change, Kind::Attach(attach) if attach.revision == 0 && !attach.sounds);
 
         // A speaker that returns from an outage is listed as sounding in the room that has paused.
-        let takes_again = cx.level >= FeatureLevel::LATEST_HANDOFF
-            && self.new_taker(person, account, change).is_some_and(|it| it.room == code.as_str());
+        let takes_again = cx
+            .rules
+            .speakers
+            .new_taker(self, person, account, change)
+            .is_some_and(|it| it.room == code.as_str());
 
         let mut kinds = Vec::new();
         let mut by = Author::default();
@@ -76,7 +78,7 @@ impl Speakers {
             (Kind::Drop(_), ..) if is_abandoned && !room.is_playing() => {}
             // The last speaker has vanished, and may still play from its buffer.
             (Kind::Drop(drop), ..) if is_abandoned => {
-                account.bookmark = bookmark_at(cx.level, room, drop.seen_ms)
+                account.bookmark = bookmark_at(cx, room, drop.seen_ms)
             }
             // The last speaker has stopped on purpose.
             _ if is_abandoned => kinds.push(room.idle_pause(times.effective_in(room))),
@@ -97,7 +99,7 @@ impl Speakers {
     }
 
     /// The speaker that has taken the sound with this change. A repeat has none.
-    fn new_taker<'a>(
+    pub(in crate::shard) fn new_taker<'a>(
         &self,
         person: PersonId,
         account: &'a AccountSpeakers,
@@ -141,12 +143,12 @@ pub(in crate::shard) fn create_personal(
 /// Where a room was when its last speaker was last seen, or just after the room's last action if
 /// that is later. An announcement gets none: it would play again, and the song that it has
 /// interrupted would lose its position.
-fn bookmark_at(level: FeatureLevel, room: &Room, seen_ms: i64) -> Option<Bookmark> {
+fn bookmark_at(core: &Core, room: &Room, seen_ms: i64) -> Option<Bookmark> {
     let acted = room.last_action().map_or(SharedTime(0), |last| last.at);
     let seen_ms = seen_ms.max(acted.as_millis() + 1);
     let heard = room.at(SharedTime::from_millis(seen_ms));
     let entry = heard.entry?;
-    if level >= FeatureLevel::DOORBELL && entry.added_by.is_announcement() {
+    if core.rules.speakers.is_announcement(&entry) {
         return None;
     }
     Some(Bookmark { seen_ms, entry: entry.id.0, position: heard.position.0 })

@@ -7,7 +7,6 @@ use crate::command::{Command, Rejection};
 use crate::denial::Denial;
 use crate::error_code::ErrorCode;
 use crate::ids::{PersonId, RoomCode};
-use crate::level::FeatureLevel;
 use crate::room::Room;
 use crate::shard::features::View;
 use crate::shard::features::orders::RoomOrders;
@@ -39,22 +38,16 @@ impl Speakers {
             return Some(at);
         }
         let Some(room) = room_of_sleep(core, timer) else { return Some(at) };
-        if let Some(end) = end_of_awaited_fade(core, timer) {
+        if let Some(end) = core.rules.speakers.end_of_awaited_fade(core, timer) {
             return Some(end);
         }
 
         let time = now.max(room.last_effective());
         let current = room.at(time);
         let is_playing = current.playing && current.entry.is_some();
-        let mut song_end = if is_playing { current.until } else { None };
-
-        if core.level >= FeatureLevel::FADED_SLEEP {
-            // A timer that was set during a fade is for the song that fades in.
-            let running = room.tail_at(time).filter(|tail| tail.from > at);
-            let tail = running.or_else(|| room.tail_at(song_end?));
-            song_end = tail.map(|tail| tail.from + tail.length).or(song_end);
-        }
-        Some(song_end.unwrap_or(at.max(room.last_effective()) + GRACE_PERIOD))
+        let song_end = if is_playing { current.until } else { None };
+        let fade_end = core.rules.speakers.end_of_fade(room, at, time, song_end);
+        Some(fade_end.or(song_end).unwrap_or(at.max(room.last_effective()) + GRACE_PERIOD))
     }
 
     /// Sets a person's sleep timer, or cancels it if the request names no room.
@@ -100,7 +93,8 @@ impl Speakers {
         let Some(timer) = account.sleep.take() else { return };
 
         // A pause that cuts the fade also ends the timer, and the next song must still be muted.
-        let mutes_after_fade = timer.mutes && end_of_awaited_fade(cx, &timer).is_some();
+        let mutes_after_fade =
+            timer.mutes && cx.rules.speakers.end_of_awaited_fade(cx, &timer).is_some();
         let room = room_of_sleep(cx, &timer).filter(|room| room.is_sounding() || mutes_after_fade);
         if let Some(code) = room.map(|room| room.code().clone())
             && now <= at + GRACE_PERIOD
@@ -187,11 +181,24 @@ fn expect_may_pause(
 
 /// When the fade-out of the song that a timer waits for ends, once that fade has begun. A pause, a
 /// skip or a seek ends it early.
-fn end_of_awaited_fade(core: &Core, timer: &SleepTimer) -> Option<SharedTime> {
-    if !timer.after_song || core.level < FeatureLevel::FADED_SLEEP {
+pub(in crate::shard) fn end_of_awaited_fade(core: &Core, timer: &SleepTimer) -> Option<SharedTime> {
+    if !timer.after_song {
         return None;
     }
     room_of_sleep(core, timer)?.end_of_fade_after(SharedTime::from_millis(timer.at_ms))
+}
+
+/// When the song that plays at `now` has faded out, if it fades. A timer that was set during a fade
+/// is for the song that fades in.
+pub(in crate::shard) fn end_of_fade(
+    room: &Room,
+    set_at: SharedTime,
+    now: SharedTime,
+    song_end: Option<SharedTime>,
+) -> Option<SharedTime> {
+    let running = room.tail_at(now).filter(|tail| tail.from > set_at);
+    let tail = running.or_else(|| room.tail_at(song_end?))?;
+    Some(tail.from + tail.length)
 }
 
 fn room_of_sleep<'a>(core: &'a Core, timer: &SleepTimer) -> Option<&'a Room> {

@@ -19,7 +19,7 @@ pub(super) enum Audio {
 
 impl Catalog<'_> {
     /// Updates an item with the file that a scan has matched to it.
-    pub(super) fn follow_file(&mut self, id: ItemId, found: &Item) {
+    pub(in crate::shard) fn follow_file(&mut self, id: ItemId, found: &Item) {
         let Some(old) = self.item_with_source(id) else { return };
         let has_moved = old.source != found.source;
         let new = self.with_file(&old, found, has_moved);

@@ -130,7 +130,7 @@ impl Catalog<'_> {
     }
 
     /// How many songs a batch takes from other sources that are copied as a whole.
-    pub(super) fn arrivals_from_copied(&self, batch: &log::IndexFiles) -> usize {
+    pub(in crate::shard) fn arrivals_from_copied(&self, batch: &log::IndexFiles) -> usize {
         let merged = batch.merges.iter().chain(&batch.doubles).map(|merge| merge.keep);
         let ids = batch.files.iter().map(|file| file.item).chain(merged);
         ids.filter_map(|id| self.core.library.item(ItemId(id)))
@@ -171,7 +171,7 @@ impl Catalog<'_> {
 
     /// Forgets a source. Its restriction stays, and so do the items that are limited or that
     /// somebody refers to. Those items count as missing until a scan finds them again.
-    pub(super) fn forget_source(&mut self, id: SourceId, source: Source) {
+    pub(in crate::shard) fn forget_source(&mut self, id: SourceId, source: Source) {
         self.playlists.drop_mirrors(&mut CoreEditor(self.core), id);
 
         let before = self.core.library.clone();

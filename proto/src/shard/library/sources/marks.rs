@@ -8,7 +8,7 @@ use crate::wire::log::v1 as log;
 
 impl Catalog<'_> {
     /// Gives an anchor to each saved, rated or followed group whose songs a batch changes.
-    pub(super) fn anchor_marks(&mut self, batch: &log::IndexFiles) {
+    pub(in crate::shard) fn anchor_marks(&mut self, batch: &log::IndexFiles) {
         let marked = self.playlists.marked_groups();
         self.core.library.keep_anchors(&marked);
         if !marked.is_empty() {
@@ -18,7 +18,7 @@ impl Catalog<'_> {
     }
 
     /// Gives an anchor to each marked group that is about to lose the files of these items.
-    pub(in crate::shard::library) fn anchor_marks_of(&mut self, items: &[u32]) {
+    pub(in crate::shard) fn anchor_marks_of(&mut self, items: &[u32]) {
         let items = items.iter().filter_map(|id| self.item_with_source(ItemId(*id)));
         let changed: BTreeSet<Group> = items.flat_map(|item| item.groups()).collect();
         let marked = self.playlists.marked_groups();

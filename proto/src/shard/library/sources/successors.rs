@@ -1,18 +1,17 @@
-//! Keeps an item with its audio, from feature level `RECORDINGS` on.
+//! Keeps an item with its audio.
 //!
 //! An item follows a file only if that has its sound or its path. Any other file that a scan has
 //! matched to it becomes its *successor*: a new item, which stands in for it.
 
 use std::collections::BTreeSet;
 
-use crate::level::FeatureLevel;
 use crate::library::{Item, ItemId, SourceId};
 use crate::shard::library::Catalog;
 use crate::wire::log::v1::CopyState;
 
 impl Catalog<'_> {
     /// Updates an item with the file that a scan has matched to it, or gives it a successor.
-    pub(super) fn follow_or_succeed(&mut self, id: ItemId, found: &Item) {
+    pub(in crate::shard) fn follow_or_succeed(&mut self, id: ItemId, found: &Item) {
         let Some(old) = self.item_with_source(id) else { return };
         if !self.is_same_file(&old, found) {
             self.succeed(&old, found);
@@ -26,7 +25,7 @@ impl Catalog<'_> {
         self.keep_relatives(old.id, &related);
         if old.is_missing {
             self.take_restrictions_back(&old);
-            self.restrict_like_missing_relatives(old.id);
+            self.core.rules.library.restrict_like_missing_relatives(self, old.id);
         }
     }
 
@@ -49,7 +48,7 @@ impl Catalog<'_> {
 
     /// Marks an item as missing. Its file may have been moved by a copy and a deletion, so the
     /// newer files of its recording get its restrictions until it returns.
-    pub(super) fn lose_file(&mut self, id: ItemId) {
+    pub(in crate::shard) fn lose_file(&mut self, id: ItemId) {
         let Some(item) = self.item_with_source(id) else { return };
         self.core.edit_item(item.id, |item| item.is_missing = true);
         if self.restrictions_of(&item).is_empty() {
@@ -65,9 +64,9 @@ impl Catalog<'_> {
 
     /// Does what [`Self::lose_file`] would have done if this item's file had been there. Two nodes
     /// may scan both ends of a move at once, or a file may move to the path of a deleted copy.
-    pub(super) fn restrict_like_missing_relatives(&mut self, id: ItemId) {
+    pub(in crate::shard) fn restrict_like_missing_relatives(&mut self, id: ItemId) {
         let has_limits = self.core.library.all_sources().any(|(_, source)| source.is_limited());
-        if self.core.level < FeatureLevel::LATE_ARRIVALS || !has_limits {
+        if !has_limits {
             return;
         }
 
@@ -142,12 +141,10 @@ impl Catalog<'_> {
         let id = successor.id;
         self.core.put_item(successor);
         self.core.edit_item(old.id, |item| item.is_missing = true);
-        if self.core.level >= FeatureLevel::LATE_ARRIVALS {
-            self.keep_relatives(id, &[old.id]);
-        }
+        self.core.rules.library.link_successor(self, id, old.id);
         // The scan may have matched an open copy, and not known that the original is gone too.
         if lent.is_empty() {
-            self.restrict_like_missing_relatives(id);
+            self.core.rules.library.restrict_like_missing_relatives(self, id);
         }
     }
 
@@ -170,7 +167,7 @@ impl Catalog<'_> {
     }
 
     /// Links an item with those of its earlier relatives that its new tags or path do not show.
-    fn keep_relatives(&mut self, id: ItemId, earlier: &[ItemId]) {
+    pub(in crate::shard) fn keep_relatives(&mut self, id: ItemId, earlier: &[ItemId]) {
         if earlier.is_empty() {
             return;
         }

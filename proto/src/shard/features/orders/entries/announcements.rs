@@ -4,7 +4,7 @@
 use super::Update;
 use crate::author::Author;
 use crate::event::{Entry, EventKind, Repeat};
-use crate::level::FeatureLevel;
+use crate::room::Room;
 
 impl Update<'_> {
     /// Drops the announcements of a room that repeats one song, which would otherwise play one
@@ -14,13 +14,6 @@ impl Update<'_> {
             self.order.requests.retain(|row| !row.by.is_announcement());
             self.order.current.take_if(|row| row.by.is_announcement());
         }
-    }
-
-    /// Whether [`Self::drop_endless_announcements`] has dropped the row of this entry.
-    pub(super) fn is_dropped_announcement(&self, heard: &Entry) -> bool {
-        self.cx.level >= FeatureLevel::DOORBELL
-            && self.room().repeat() == Repeat::One
-            && heard.added_by.is_announcement()
     }
 
     /// Removes an announcement that is playing although its row has ended. That happens in a room
@@ -35,4 +28,9 @@ impl Update<'_> {
             self.append(EventKind::Removed { entry: heard.id }, &Author::upkeep());
         }
     }
+}
+
+/// Whether [`Update::drop_endless_announcements`] has dropped the row of this entry.
+pub(in crate::shard) fn is_dropped_announcement(room: &Room, heard: &Entry) -> bool {
+    room.repeat() == Repeat::One && heard.added_by.is_announcement()
 }

@@ -11,7 +11,6 @@ use crate::order::{Order, Row, RowId};
 use crate::room::Room;
 use crate::shard::Core;
 use crate::shard::features::View;
-use crate::shard::features::orders::albums;
 use crate::shard::features::orders::songs::{self, Readiness};
 use crate::time::Flicks;
 
@@ -58,7 +57,7 @@ impl Plan {
         for Planned { row, song, .. } in
             plan.rows.iter_mut().filter(|planned| planned.entry.is_none())
         {
-            *song = albums::levelled(view.core, song.clone(), row, order, room);
+            *song = view.rules.orders.levelled(view.core, song.clone(), row, order, room);
         }
         plan.reuse(waiting);
         plan

@@ -3,9 +3,10 @@
 use super::Update;
 use crate::author::Author;
 use crate::event::{Entry, EventKind};
-use crate::level::FeatureLevel;
 use crate::library::ItemId;
+use crate::order::Order;
 use crate::order::Row;
+use crate::shard::Core;
 use crate::shard::features::orders::songs;
 use crate::wire::log::v1::Placement;
 
@@ -44,15 +45,11 @@ impl Update<'_> {
 
         let withheld_current = order.current.take_if(|row| is_withheld(row));
         let is_heard = withheld_current.is_some() && !order.is_switching();
-        // A song that was skipped keeps playing until the next one is copied.
-        let was_skipped = |entry: &Entry| {
-            let is_its_row = |row: &&Row| songs::is_track_of(view.core, row, entry.track);
-            order.is_switching() && order.history.iter().filter(is_its_row).any(is_withheld)
-        };
-        let cuts_skipped = view.level >= FeatureLevel::TRUST;
+        let was_skipped =
+            |entry| view.rules.orders.was_skipped(view.core, order, entry, &is_withheld);
         // The current entry is removed last, so that none of the others begins.
         if let Some(current) = queue.first()
-            && (is_heard || (cuts_skipped && was_skipped(current)))
+            && (is_heard || was_skipped(current))
         {
             removed.push(current);
         }
@@ -76,4 +73,16 @@ impl Update<'_> {
             self.order.switch = None;
         }
     }
+}
+
+/// Whether an entry is a withheld song that was skipped. That keeps playing until the next one is
+/// copied.
+pub(in crate::shard) fn was_skipped(
+    core: &Core,
+    order: &Order,
+    entry: &Entry,
+    is_withheld: &dyn Fn(&Row) -> bool,
+) -> bool {
+    let is_its_row = |row: &&Row| songs::is_track_of(core, row, entry.track);
+    order.is_switching() && order.history.iter().filter(is_its_row).any(is_withheld)
 }

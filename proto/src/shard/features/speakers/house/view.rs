@@ -2,7 +2,6 @@
 //! itself.
 
 use crate::ids::{PersonId, RoomCode};
-use crate::level::FeatureLevel;
 use crate::room::Room;
 use crate::shard::Core;
 use crate::speakers::Speakers;
@@ -54,10 +53,7 @@ impl Speakers {
             alarm: None,
         };
 
-        // Below this level, some nodes would not know the alias.
-        if core.level >= FeatureLevel::ALARMS
-            && let Some(loan) = &record.loan
-        {
+        if let Some(loan) = &record.loan {
             replace_codes(&mut list, &loan.alias(&record.id));
         }
         list

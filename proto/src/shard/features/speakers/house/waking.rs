@@ -4,7 +4,6 @@ use std::cmp::Reverse;
 
 use crate::command::Rejection;
 use crate::ids::{DeviceId, PersonId, RoomCode};
-use crate::level::FeatureLevel;
 use crate::room::Room;
 use crate::shard::Core;
 use crate::speakers::Speakers;
@@ -56,7 +55,7 @@ impl Speakers {
         code: &RoomCode,
     ) -> impl Iterator<Item = &StoredHouseSpeaker> {
         // Opening hours must not start the speaker in a bedroom, but an alarm has to be heard.
-        let takes_any = core.level >= FeatureLevel::SNOOZE && core.is_personal(code);
+        let takes_any = core.rules.speakers.is_alarm_room(core, code);
 
         let mut found = Vec::new();
         for record in self.house.usable_by(owner) {
