@@ -262,6 +262,7 @@ error_codes! {
 }
 
 impl ErrorCode {
+    /// The same code with this phrase, or with none.
     pub fn with_phrase(&self, phrase: Option<Phrase>) -> Self {
         let plain = if let Self::Phrased(code, _) = self { (**code).clone() } else { self.clone() };
         match phrase {
@@ -270,6 +271,7 @@ impl ErrorCode {
         }
     }
 
+    /// The phrase of its message, if it carries one.
     pub fn phrase(&self) -> Option<Phrase> {
         if let Self::Phrased(_, phrase) = self { Some((**phrase).clone()) } else { None }
     }

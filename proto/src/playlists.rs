@@ -120,6 +120,7 @@ impl Playlists {
         self.lists.get(&self.collections.get(user)?.likes?)
     }
 
+    /// Whether a playlist holds somebody's likes.
     pub fn is_likes(&self, id: PlaylistId) -> bool {
         self.lists.get(&id).is_some_and(|list| list.is_likes)
     }

@@ -94,10 +94,6 @@ impl Scrobbling {
     }
 
     /// The notice that a person's players show while one of their connections needs a new token.
-    pub fn notice(&self, person: PersonId) -> Option<String> {
-        self.phrased_notice(person).map(|notice| notice.english)
-    }
-
     pub fn phrased_notice(&self, person: PersonId) -> Option<Phrased> {
         let stopped = self.of(person).iter().find(|scrobbler| scrobbler.stored.token.is_none())?;
         let problem = stopped.problem();

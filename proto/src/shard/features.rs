@@ -11,8 +11,8 @@
 //!
 //! 1. Write that module, and implement [`Feature`] for its state.
 //! 2. Give the state a field in [`Features`], a line in `hooks.rs` and a getter in `queries.rs`.
-//! 3. Give its kinds of change a route in `dispatch.rs` and a level in `levels.rs`. Neither compiles
-//!    until then.
+//! 3. Give its kinds of change a route in `dispatch.rs` and a level in `levels.rs`. Neither
+//!    compiles until then.
 //! 4. If it has a `Context`, implement that in `contexts.rs`.
 
 pub(super) mod app_passwords;

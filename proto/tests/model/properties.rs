@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use jam_proto::command::{Command, Rejection, Reply, RoomCommand};
+use jam_proto::command::{Command, Reply, RoomCommand};
 use jam_proto::error_code::ErrorCode;
 use jam_proto::event::{Entry, Event, EventKind, Repeat, Song};
 use jam_proto::ids::{EntryId, Revision, RoomCode, SessionId, TrackId};

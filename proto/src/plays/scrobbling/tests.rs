@@ -33,7 +33,7 @@ fn a_new_token_keeps_waiting_listens_and_ignores_the_old_tokens_refusal() -> Res
     settle(&mut all, old, listen, Outcome::Refused("no".into()));
     settle(&mut all, old, listen, Outcome::Delayed("late".into()));
     assert_eq!(all.of(ANN)[0].describe().problem, "no");
-    assert!(all.notice(ANN).is_some_and(|notice| notice.contains("ListenBrainz")));
+    assert!(all.phrased_notice(ANN).is_some_and(|notice| notice.english.contains("ListenBrainz")));
 
     let new = all.add(ANN, &server(LISTENBRAINZ_URL))?;
     settle(&mut all, old, listen, Outcome::Refused("no".into()));

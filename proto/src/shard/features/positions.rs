@@ -190,9 +190,8 @@ pub(in crate::shard) fn return_to_position(
     by: &Author,
     times: Times,
 ) -> Option<Event> {
-    if cx.library.spoken().next().is_none() {
-        return None;
-    }
+    // Most libraries have no spoken items.
+    cx.library.spoken().next()?;
 
     let room = cx.room(code)?;
     // The entry must still be in the queue.

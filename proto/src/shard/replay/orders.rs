@@ -93,7 +93,7 @@ rules! {
         _ => orders.put_back(code, order),
     }
 
-    /// A song no longer counted as automatic once its list or radio had ended.
+    /// A song stopped counting as automatic once its list or radio had ended.
     fn mark_automatic(order: &mut Order) {
         ..TRUST => (),
         _ => order.mark_automatic(),

@@ -153,7 +153,7 @@ fn a_restore_keeps_the_plays_and_asks_for_new_tokens() -> Result<(), Rejection> 
 
     cluster.shard = cluster.shard.clone().refounded()?;
     assert_eq!(cluster.shard.scrobbling().sealing_keys().count(), 0);
-    let notice = cluster.shard.scrobbling().notice(BOBS_ID).unwrap_or_default();
+    let notice = cluster.shard.scrobbling().phrased_notice(BOBS_ID).unwrap_or_default().english;
     assert!(notice.contains("restored from a backup"), "{notice}");
     assert!(notice.contains("`jam scrobble connect listenbrainz http://nas`"), "{notice}");
     assert_eq!(waiting(&cluster), [100]);

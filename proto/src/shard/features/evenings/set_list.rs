@@ -219,7 +219,7 @@ pub(super) fn set_list_song(
     let by = Some(&entry.added_by).filter(|by| is_request && !by.is_automatic());
 
     let is_of_list = order.and_then(|order| order.row_of(entry.id)?.key()).is_some();
-    let list = order.and_then(|order| order.list()).filter(|_| is_of_list);
+    let list = if is_of_list { order.and_then(|order| order.list()) } else { None };
 
     let of_track = || core.library.items_of(entry.track).next().map(|item| item.id);
     let song = SetListSong {

@@ -84,9 +84,7 @@ impl RoomOrders {
         start: RadioStart,
         act: Act<'_>,
     ) -> Option<Order> {
-        if self.stored_order(act.code).is_none() {
-            return None;
-        }
+        self.stored_order(act.code)?;
 
         let order = self.order_for(view, act).ok()?;
         let station = view.library.radio.station(act.code).cloned();

@@ -206,7 +206,12 @@ fn only_the_speaker_itself_learns_the_borrowers_room() {
         shard.speakers().borrowed_room(shard.core(), DeviceId([BOBS_PHONE; 16]), RUN).is_none()
     );
     assert!(shard.speakers().may_borrowed_hear(shard.core(), DeviceId([BOB; 16]), RUN, TRACK));
-    assert_eq!(shard.speakers().speaker_list_for(shard.core(), bob, &id(BOB), RUN).room, code);
+    let alias = shard.speakers().speaker_list_for(shard.core(), bob, &id(BOB), RUN).room;
+    let alias = RoomCode::parse(&alias).expect("a code");
+    assert_eq!(
+        shard.speakers().aliased_room(shard.core(), DeviceId([BOB; 16]), RUN, &alias),
+        Some(carls_room())
+    );
     for list in
         [home.list(BOB), shard.speakers().speaker_list_for(shard.core(), bob, &id(BOBS_PHONE), RUN)]
     {
