@@ -34,8 +34,8 @@ macro_rules! error_codes {
             /// A code from a newer node, which this version does not know. Nodes use new codes only
             /// for refusals.
             Other(Box<str>),
-            /// A code with the phrase of its message, because the released error types can't get
-            /// a field for it. It equals the plain code, which their `code` methods return.
+            /// A code with the phrase of its message. It equals the plain code, which the `code`
+            /// methods of errors return.
             Phrased(Box<ErrorCode>, Box<Phrase>),
         }
 
@@ -262,6 +262,7 @@ error_codes! {
 }
 
 impl ErrorCode {
+    /// The same code with this phrase, or with none.
     pub fn with_phrase(&self, phrase: Option<Phrase>) -> Self {
         let plain = if let Self::Phrased(code, _) = self { (**code).clone() } else { self.clone() };
         match phrase {
@@ -270,6 +271,7 @@ impl ErrorCode {
         }
     }
 
+    /// The phrase of its message, if it carries one.
     pub fn phrase(&self) -> Option<Phrase> {
         if let Self::Phrased(_, phrase) = self { Some((**phrase).clone()) } else { None }
     }

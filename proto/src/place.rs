@@ -1,14 +1,13 @@
 //! The relation between node ids and Raft ids.
 //!
-//! People know a node by its node id, the `--id` of its jamd, which released names call its
+//! People know a node by its node id, the `--id` of its jamd, which messages call its
 //! *place*. Raft needs a fresh id for each data folder, so a node that was added or replaced has a
 //! different Raft id. The last two digits of the Raft id are the node id. The Raft id also says
 //! whether the node is an edge, so that role can never change.
 
 use crate::limits::PLACE_MAX;
 
-/// Raft ids from here on end in the node id. Lower ones were assigned before
-/// [`crate::level::FeatureLevel::PLACED`], consecutively from 100 on.
+/// Raft ids from here on end in the node id. An old cluster may have lower ones, from 100 on.
 const ENCODED_IDS_MIN: u64 = 10_000;
 /// Raft ids come in blocks of this size, with one id for each node id.
 const BLOCK_SIZE: u64 = PLACE_MAX + 1;

@@ -26,7 +26,6 @@ pub use self::playlist::Playlist;
 pub use self::ratings::ORIGINS_MAX;
 pub use self::ratings::{IMPORT_BATCH_MAX, Imported, RATINGS_MAX, Ratings, STARS_MAX, Subject};
 use self::trash::Trash;
-use crate::author::Author;
 pub use crate::author::User;
 use crate::library::{Group, ItemId, Library, PlaylistId};
 use crate::wire::log::v1::{EditRun, StoredInbox};
@@ -120,6 +119,7 @@ impl Playlists {
         self.lists.get(&self.collections.get(user)?.likes?)
     }
 
+    /// Whether a playlist holds somebody's likes.
     pub fn is_likes(&self, id: PlaylistId) -> bool {
         self.lists.get(&id).is_some_and(|list| list.is_likes)
     }
@@ -148,11 +148,6 @@ impl Playlists {
     /// Whether a person has saved or follows something.
     pub fn has_mark(&self, user: &User, mark: &Mark) -> bool {
         self.collections.get(user).is_some_and(|own| own.marks.contains_key(mark))
-    }
-
-    /// Whether one person follows another.
-    pub fn follows_person(&self, follower: &Author, other: &Author) -> bool {
-        self.has_mark(&User::of(follower), &Mark::Person(User::of(other)))
     }
 
     /// Who follows a playlist or a person. People without a login come first.

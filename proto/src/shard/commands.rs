@@ -12,6 +12,7 @@ use crate::convert::Malformed;
 use crate::event::{Event, EventKind};
 use crate::ids::{DeviceId, Revision, RoomCode};
 use crate::loudness::Gain;
+use crate::people::Person;
 use crate::rules::{Access, Role, Setting};
 use crate::wire::log::v1 as log;
 use crate::wire::v1::command::Kind;
@@ -44,7 +45,11 @@ impl Shard {
         let code = &request.room;
         let command = &request.command;
         let allowed = self.may(sender, &user, code, command, times.audible);
-        let alarms = self.features.schedules.alarms_ended_by(&self.core, &request);
+        let alarms = self.core.rules.schedules.alarms_ended_by(
+            &self.features.schedules,
+            &self.core,
+            &request,
+        );
         let (reply, events) = match (allowed, command) {
             (Err(denial), _) => (self.rejected(code, denial.into(), times), Vec::new()),
             (Ok(()), Command::Create { name }) => {
@@ -60,7 +65,7 @@ impl Shard {
 
         let mut applied = Applied::only(Outcome::Command(reply.clone()));
         if !events.is_empty() {
-            self.core.mark_used(code, times);
+            self.core.rules.rooms.mark_used(&mut self.core, code, times);
             applied.events.push((code.clone(), events));
             self.room_editor().settle_picks(&mut applied, times);
         }
@@ -72,6 +77,34 @@ impl Shard {
 
         self.sessions.settle(request, reply, times.aged);
         Ok(applied)
+    }
+
+    /// Whether a command was already applied or refused, so that the log would only repeat its
+    /// reply.
+    pub fn is_settled(&self, request: &RoomCommand) -> bool {
+        matches!(self.sessions.admit(request), Admission::Repeated(_))
+    }
+
+    /// Admits a command only from the session's own person, on a device that is logged in. To
+    /// anybody else the session appears expired. Also returns the device's owner.
+    fn admit(
+        &self,
+        request: &RoomCommand,
+        device: Option<DeviceId>,
+    ) -> (Admission, Option<&Person>) {
+        let sender = device.and_then(|device| self.core.people.of_device(device));
+        let owner = self.sessions.user(&request.session).and_then(Author::id);
+        let is_logged_out = device.is_some() && sender.is_none();
+        if owner != sender.map(|sender| sender.id) || is_logged_out {
+            return (Admission::Refused(Rejection::SessionExpired), None);
+        }
+
+        // A session stores a person's id without the name, so the current name is filled in here.
+        let admission = match (self.sessions.admit(request), sender) {
+            (Admission::New(_), Some(sender)) => Admission::New(sender.author.clone()),
+            (admission, _) => admission,
+        };
+        (admission, sender)
     }
 
     /// Applies an allowed command other than `Create`.
@@ -163,8 +196,8 @@ impl Shard {
     }
 }
 
-/// Returns the album gain that an `Enqueue` states. It is read from the message, because the
-/// released [`Command`] has no field for it.
+/// Returns the album gain that an `Enqueue` states. It is read from the message, because
+/// [`Command`] has no field for it.
 fn album_gain(logged: &log::RoomCommand) -> Option<Gain> {
     let Kind::Enqueue(enqueue) = logged.command.as_ref()?.kind.as_ref()? else { return None };
     enqueue.album_gain.map(Gain)
