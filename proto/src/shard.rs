@@ -65,7 +65,7 @@ use features::Features;
 use hostings::Hostings;
 use lifetimes::Lifetimes;
 use log::log_entry::Op;
-pub use nodes::VACANT;
+pub use nodes::Holder;
 use quotas::Holdings;
 pub use sessions::Evicted;
 use sessions::Sessions;
@@ -83,8 +83,8 @@ pub struct Shard {
     succession: Succession,
     sessions: Sessions,
     answers: Answers,
-    /// For each node id (the `--id` of a node), the Raft id that holds it now, or [`VACANT`].
-    replacements: BTreeMap<u64, u64>,
+    /// For each node id (the `--id` of a node), who holds it now.
+    replacements: BTreeMap<u64, Holder>,
     /// A Raft id above all that were given to replacements, or 0 if none was given.
     next_node: u64,
     /// The record of each machine, by node id.
@@ -178,8 +178,10 @@ pub enum Outcome {
     Lost,
     /// The clock epoch is in force.
     Epoch,
-    /// The Raft id that holds the node id (the `--id` of a node), or [`VACANT`].
+    /// The Raft id that holds the node id (the `--id` of a node).
     Node(u64),
+    /// The node of a node id was removed.
+    Vacant,
     /// The feature level in force. It also confirms the change of a setting.
     Level(FeatureLevel),
     /// The result of a change to accounts, guests, devices or invites.

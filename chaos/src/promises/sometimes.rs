@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use jam_proto::shard::{Outcome, VACANT};
+use jam_proto::shard::Outcome;
 use jam_proto::wire::log::v1::log_entry::Op;
 use serde::Serialize;
 
@@ -169,7 +169,7 @@ impl Counters {
                     }
                 }
                 Some(Op::ReplaceNode(_)) if wiped => self.add(NODE_REPLACED),
-                Some(Op::RemoveNode(_)) if step.outcome == Outcome::Node(VACANT) => {
+                Some(Op::RemoveNode(_)) if step.outcome == Outcome::Vacant => {
                     self.add(NODE_REMOVED)
                 }
                 Some(Op::AddNode(_)) => self.add(NODE_ADDED),

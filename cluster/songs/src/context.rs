@@ -54,7 +54,8 @@ impl NodeContext for SongCluster {
         let members = self.group.status().members.into_iter();
         self.group.read(|shard| {
             let neighbour = |Member { id, place, addresses, voter, .. }| {
-                let is_replaced = shard.replacement(place).is_some_and(|latest| latest != id);
+                let is_replaced =
+                    shard.replacement(place).is_some_and(|latest| latest.raft_id() != Some(id));
                 Neighbour { id, address: addresses.peers, voter, is_replaced }
             };
             members.map(neighbour).collect()

@@ -1,6 +1,6 @@
 //! The records that machines publish about themselves, in a cluster that grows by join tokens.
 
-use super::{Outcome, Shard, VACANT};
+use super::{Holder, Outcome, Shard};
 use crate::convert::Malformed;
 use crate::wire::log::v1::{Machine, MachineKey};
 use crate::{limits, place};
@@ -62,7 +62,7 @@ impl Shard {
 
     /// Whether an operator has removed the machine with this node id.
     pub fn is_removed(&self, node: u64) -> bool {
-        self.replacement(node) == Some(VACANT)
+        self.replacement(node) == Some(Holder::Vacant)
     }
 
     /// The record of the node with this Raft id.

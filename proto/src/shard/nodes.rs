@@ -6,8 +6,40 @@ use crate::convert::Malformed;
 use crate::wire::log::v1 as log;
 use crate::{limits, place};
 
-/// Stands for the holder of a node id whose node was removed. No node has this Raft id.
-pub const VACANT: u64 = 0;
+/// Who holds a node id.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Holder {
+    /// The node with this Raft id.
+    Node(u64),
+    /// Nobody, because its node was removed.
+    Vacant,
+}
+
+impl Holder {
+    /// Reads a Raft id as messages have it, where 0 is no node.
+    pub fn from_wire(raft_id: u64) -> Self {
+        if raft_id == 0 { Self::Vacant } else { Self::Node(raft_id) }
+    }
+
+    /// The inverse of [`Self::from_wire`].
+    pub fn to_wire(self) -> u64 {
+        self.raft_id().unwrap_or(0)
+    }
+
+    /// Returns `None` for a vacant node id.
+    pub fn raft_id(self) -> Option<u64> {
+        match self {
+            Self::Node(raft_id) => Some(raft_id),
+            Self::Vacant => None,
+        }
+    }
+}
+
+impl From<Holder> for Outcome {
+    fn from(holder: Holder) -> Self {
+        holder.raft_id().map_or(Self::Vacant, Self::Node)
+    }
+}
 
 impl Shard {
     /// Gives a node id a Raft id that was never used, if the request names its current holder.
@@ -24,11 +56,11 @@ impl Shard {
 
         // The first holder of a node id has that same number as its Raft id.
         let holder = if replace.holder == 0 { node_id } else { replace.holder };
-        let current = self.replacement(node_id).unwrap_or(node_id);
-        if current != holder {
-            return Ok(Outcome::Node(current));
+        let current = self.replacement(node_id).unwrap_or(Holder::Node(node_id));
+        if current != Holder::Node(holder) {
+            return Ok(current.into());
         }
-        Ok(self.assign_raft_id(node_id, holder, place::is_edge(holder)))
+        Ok(self.assign_raft_id(node_id, Some(holder), place::is_edge(holder)))
     }
 
     /// Gives a node id a new Raft id, unless it has one. The leader has checked that no founding
@@ -39,43 +71,43 @@ impl Shard {
         }
 
         match self.replacement(add.place) {
-            None | Some(VACANT) => Ok(self.assign_raft_id(add.place, VACANT, add.is_edge)),
-            Some(assigned) => Ok(Outcome::Node(assigned)),
+            None | Some(Holder::Vacant) => Ok(self.assign_raft_id(add.place, None, add.is_edge)),
+            Some(Holder::Node(assigned)) => Ok(Outcome::Node(assigned)),
         }
     }
 
     /// Vacates a node id. If two removals each rely on the node that the other removes, only the
     /// first succeeds.
     pub(super) fn remove_node(&mut self, remove: &log::RemoveNode) -> Outcome {
-        let current = self.replacement(remove.place).unwrap_or(remove.place);
-        if current != remove.holder || remove.staying.iter().any(|node| self.is_superseded(*node)) {
-            return Outcome::Node(current);
+        let current = self.replacement(remove.place).unwrap_or(Holder::from_wire(remove.place));
+        let is_outdated = remove.staying.iter().any(|node| self.is_superseded(*node));
+        if current != Holder::from_wire(remove.holder) || is_outdated {
+            return current.into();
         }
 
-        self.replacements.insert(remove.place, VACANT);
-        Outcome::Node(VACANT)
+        self.replacements.insert(remove.place, Holder::Vacant);
+        Outcome::Vacant
     }
 
     /// Gives a node id a Raft id above all earlier ones, in place of `holder`.
-    fn assign_raft_id(&mut self, node_id: u64, holder: u64, is_edge: bool) -> Outcome {
-        let highest_taken = limits::PLACE_MAX.max(node_id).max(holder);
+    fn assign_raft_id(&mut self, node_id: u64, holder: Option<u64>, is_edge: bool) -> Outcome {
+        let highest_taken = limits::PLACE_MAX.max(node_id).max(holder.unwrap_or_default());
         let lowest = self.next_node.max(highest_taken.saturating_add(1));
         let raft_id = self.core.rules.storage.id_for_role(node_id, lowest, is_edge);
 
         self.next_node = raft_id.saturating_add(1);
-        self.replacements.insert(node_id, raft_id);
+        self.replacements.insert(node_id, Holder::Node(raft_id));
         Outcome::Node(raft_id)
     }
 
-    /// The node ids that were given to a later node or vacated, each with the Raft id that holds
-    /// it.
-    pub fn replacements(&self) -> impl Iterator<Item = (u64, u64)> {
-        self.replacements.iter().map(|(node_id, raft_id)| (*node_id, *raft_id))
+    /// The node ids that were given to a later node or vacated, each with its holder.
+    pub fn replacements(&self) -> impl Iterator<Item = (u64, Holder)> {
+        self.replacements.iter().map(|(node_id, holder)| (*node_id, *holder))
     }
 
-    /// Returns the Raft id that holds a node id (the `--id` of a jamd), or `None` if that is still
-    /// the Raft id with the same number. It may be [`VACANT`].
-    pub fn replacement(&self, node_id: u64) -> Option<u64> {
+    /// Returns who holds a node id (the `--id` of a jamd), or `None` if that is still
+    /// the Raft id with the same number.
+    pub fn replacement(&self, node_id: u64) -> Option<Holder> {
         self.replacements.get(&node_id).copied()
     }
 
@@ -86,7 +118,8 @@ impl Shard {
         if node <= limits::PLACE_MAX {
             return self.replacements.contains_key(&node);
         }
-        node < self.next_node && !self.replacements.values().any(|&holder| holder == node)
+        node < self.next_node
+            && !self.replacements.values().any(|&holder| holder == Holder::Node(node))
     }
 }
 
@@ -115,15 +148,15 @@ mod tests {
         for (op, holder) in [
             (add(2), 100),
             (add(2), 100),
-            (remove(2, 100, 1), VACANT),
+            (remove(2, 100, 1), 0),
             // Another operator removes the other node at the same time.
             (remove(1, 1, 100), 1),
             (add(2), 101),
             // The first request arrives again.
             (remove(2, 100, 1), 101),
-            (remove(1, 1, 101), VACANT),
+            (remove(1, 1, 101), 0),
         ] {
-            assert_eq!(apply(op.clone()), Outcome::Node(holder), "{op:?}");
+            assert_eq!(apply(op.clone()), Holder::from_wire(holder).into(), "{op:?}");
         }
 
         assert_eq!([1, 100, 101].map(|node| shard.is_superseded(node)), [true, true, false]);
@@ -137,7 +170,7 @@ mod tests {
             let entry = |op| log::LogEntry { op: Some(op), level: level.0, ..Default::default() };
             shard.apply(1, &entry(Op::RaiseLevel(log::RaiseLevel { level: level.0 })));
             shard.apply(1, &entry(Op::AddNode(log::AddNode { place, is_edge: false })));
-            shard.replacement(place).map(|id| (id, place::of(id)))
+            shard.replacement(place).and_then(Holder::raft_id).map(|id| (id, place::of(id)))
         };
         assert_eq!(add(FeatureLevel::MEMBERS, 4), Some((100, 100)));
         assert_eq!(add(FeatureLevel::PLACED, 99), Some((10_099, 99)));

@@ -7,7 +7,7 @@ mod roles;
 use imbl::OrdSet;
 
 use super::library::Catalog;
-use super::{Applied, Core, Outcome, Shard, Times, VACANT, weight};
+use super::{Applied, Core, Holder, Outcome, Shard, Times, weight};
 use crate::convert::Malformed;
 use crate::denial::Denial;
 use crate::event::Event;
@@ -53,7 +53,7 @@ impl Shard {
         let request = Request::from_wire(change)?;
         // An invite counts as a joined machine's only if it is made with the admin token.
         let hosting = if change.admin { change.hosting.as_ref() } else { None };
-        if hosting.is_some_and(|hosting| self.replacement(hosting.node) == Some(VACANT)) {
+        if hosting.is_some_and(|hosting| self.replacement(hosting.node) == Some(Holder::Vacant)) {
             return Ok(Applied::only(Outcome::People(Err(Denial::NeedsOperator))));
         }
         if self.is_late_link(change, &request) {

@@ -26,8 +26,9 @@ impl Shard {
     pub fn to_wire(&self) -> log::ShardSnapshot {
         let core = &self.core;
         let rooms = core.rooms.values().map(|room| room.write(|entry| self.write_entry(entry)));
-        let replacements =
-            self.replacements().map(|(place, node)| log::Replacement { place, node });
+        let replacements = self
+            .replacements()
+            .map(|(place, holder)| log::Replacement { place, node: holder.to_wire() });
         let unused = core
             .uses
             .unused()
@@ -120,8 +121,11 @@ impl Shard {
         for lost in &snapshot.lost {
             shard.core.lost.insert(TrackId::from_wire(lost)?);
         }
-        shard.replacements =
-            snapshot.replacements.iter().map(|wire| (wire.place, wire.node)).collect();
+        shard.replacements = snapshot
+            .replacements
+            .iter()
+            .map(|wire| (wire.place, super::Holder::from_wire(wire.node)))
+            .collect();
         Ok(shard)
     }
 

@@ -15,6 +15,7 @@ pub fn outcome(outcome: &Outcome) -> String {
         }
         Outcome::SessionOpened { existed: Some(true) } => "the session was open already".into(),
         Outcome::Level(level) => format!("feature level {level}"),
+        Outcome::Vacant => "the node id is vacant".to_owned(),
         Outcome::Node(node) => format!("node {node} takes the place"),
         other => format!("{other:?}").to_lowercase(),
     }

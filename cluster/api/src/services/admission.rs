@@ -25,7 +25,7 @@ use jam_engine::net::peers::FORWARDED_KEY;
 use jam_engine::task::request::RequestIds;
 use jam_people::Directory;
 use jam_proto::people::Denial;
-use jam_proto::shard::{Shard, VACANT};
+use jam_proto::shard::{Holder, Shard};
 use tokio::time::Instant;
 
 use self::client::Credential;
@@ -216,9 +216,9 @@ impl Admission {
 /// Whether a node was removed, or has an id that a removed machine may have made up while it could
 /// still vouch for others.
 fn is_outsider(shard: &Shard, node: u64) -> bool {
-    let has_removals = || shard.replacements().any(|(_, holder)| holder == VACANT);
+    let has_removals = || shard.replacements().any(|(_, holder)| holder == Holder::Vacant);
     match shard.replacement(node) {
-        Some(holder) => holder == VACANT,
+        Some(holder) => holder == Holder::Vacant,
         None => node != jam_trust::FOUNDER && has_removals(),
     }
 }

@@ -13,7 +13,7 @@ use jam_engine::net::peers::{classify, is_forwarded};
 use jam_engine::task::request;
 use jam_people::Requester;
 use jam_proto::place;
-use jam_proto::shard::{Outcome, Shard, VACANT};
+use jam_proto::shard::{Outcome, Shard};
 use jam_proto::wire::log::v1::ReplaceNode;
 use jam_proto::wire::log::v1::log_entry::Op;
 use jam_proto::wire::v1::cluster_client::ClusterClient;
@@ -37,8 +37,6 @@ use crate::services::report::Reporter;
 
 pub(super) const TRANSFER_TIMEOUT: Duration = Duration::from_secs(5);
 const REPLACE_TIMEOUT: Duration = Duration::from_secs(5);
-/// The target of a transfer that leaves the choice of the next leader to the current one.
-pub(super) const ANY_VOTER: u64 = 0;
 
 /// A stream of a backup's state or songs.
 pub(crate) type Pieces = BoxStream<'static, Result<BackupPiece, Status>>;
@@ -100,7 +98,8 @@ impl Cluster for ClusterService {
         request: Request<TransferRequest>,
     ) -> Result<Response<TransferReply>, Status> {
         let forwarded = is_forwarded(&request);
-        let to = request.into_inner().to;
+        let request = request.into_inner();
+        let to = Some(request.to).filter(|to| *to != 0);
         if forwarded {
             let leader = self.transfer_here(to).await?;
             return Ok(Response::new(TransferReply { leader }));
@@ -112,7 +111,7 @@ impl Cluster for ClusterService {
             // A follower may see the new leader before the old one's answer, and must not ask for a
             // second handover.
             if let Some(current_leader) = self.group.status().leader
-                && to == ANY_VOTER
+                && to.is_none()
                 && first_leader.is_some_and(|first| first != current_leader)
             {
                 return Ok(current_leader);
@@ -121,7 +120,7 @@ impl Cluster for ClusterService {
             match leader {
                 Leader::Here => self.transfer_here(to).await,
                 Leader::There(LeaderEndpoint { channel, .. }) => {
-                    let request = self.forwarder.links().request(TransferRequest { to });
+                    let request = self.forwarder.links().request(request);
                     let reply = ClusterClient::new(channel).transfer(request).await;
                     reply.map(|reply| reply.into_inner().leader).map_err(|status| classify(&status))
                 }
@@ -149,7 +148,7 @@ impl Cluster for ClusterService {
         // A node that lags could otherwise name a holder that has been replaced since.
         self.forwarder.catch_up(REPLACE_TIMEOUT).await?;
         let members = self.group.status().members;
-        let latest = self.group.read(|shard| shard.replacement(node_id));
+        let latest = self.group.read(|shard| shard.replacement(node_id)?.raft_id());
         let Some(holder) = replace::holder(node_id, latest, &members) else {
             let known_ids: Vec<String> =
                 members.iter().map(|member| member.place.to_string()).collect();
@@ -170,7 +169,7 @@ impl Cluster for ClusterService {
         // The leader refuses this if a node with this id is running.
         let op = Op::ReplaceNode(ReplaceNode { node: node_id, holder: holder.id });
         match self.forwarder.propose(op, REPLACE_TIMEOUT).await? {
-            Outcome::Node(VACANT) => {
+            Outcome::Vacant => {
                 let message = format!(
                     "node {node_id} was removed; `jam cluster add {node_id}` adds it again"
                 );

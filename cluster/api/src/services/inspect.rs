@@ -7,7 +7,6 @@ use jam_engine::group::forward::Asked;
 use jam_engine::group::shard::Member;
 use jam_engine::net::peers::probe;
 use jam_proto::error_code::ErrorCode;
-use jam_proto::shard::VACANT;
 use jam_proto::wire::v1::cluster_client::ClusterClient;
 use jam_proto::wire::v1::{InspectReply, InspectRequest, NodeReport};
 use tokio::time::{Instant, timeout};
@@ -32,12 +31,11 @@ impl ClusterService {
         let (status, reports) = tokio::join!(self.status_from(&members), reports);
 
         // These node ids are reserved for a node that has not joined yet.
-        let is_awaited =
-            |raft_id| raft_id != VACANT && members.iter().all(|member| member.id != raft_id);
+        let is_awaited = |raft_id| members.iter().all(|member| member.id != raft_id);
         let waiting = self.group.read(|shard| {
             shard
                 .replacements()
-                .filter(|(_, raft_id)| is_awaited(*raft_id))
+                .filter(|(_, holder)| holder.raft_id().is_some_and(is_awaited))
                 .map(|(node_id, _)| node_id)
                 .collect()
         });

@@ -9,7 +9,7 @@ use jam_engine::group::shard::Member;
 use jam_engine::refuse;
 use jam_link::Address;
 use jam_proto::ids::TrackId;
-use jam_proto::shard::{Outcome, Shard, VACANT};
+use jam_proto::shard::{Holder, Outcome, Shard};
 use jam_proto::wire::log::v1::log_entry::Op;
 use jam_proto::wire::log::v1::{AddNode, RemoveNode};
 use jam_proto::wire::v1::{
@@ -36,7 +36,7 @@ impl ClusterService {
             peers_with(&members, node_id, &address)?
         };
         if members.iter().any(|member| member.place == node_id && member.voter) {
-            if self.group.read(|shard| shard.replacement(node_id)) == Some(VACANT) {
+            if self.group.read(|shard| shard.replacement(node_id)) == Some(Holder::Vacant) {
                 return Err(ApiError::Unavailable(format!(
                     "node {node_id} is still being removed"
                 )));
@@ -90,14 +90,18 @@ impl ClusterService {
         self.expect_current(node_id).await?;
 
         let members = self.group.status().members;
-        let first = members.iter().find(|member| member.place == node_id).map(|member| member.id);
+        let first = members
+            .iter()
+            .find(|member| member.place == node_id)
+            .map(|member| Holder::Node(member.id));
         let Some(holder) = self.group.read(|shard| shard.replacement(node_id)).or(first) else {
             return Err(no_such_node(node_id));
         };
 
         // In a cluster that grows by tokens, votes follow the machines. The request is retried at
         // the new leader.
-        let has_only_vote = self.group.voter_sets() == [BTreeSet::from([holder])];
+        let has_only_vote =
+            holder.raft_id().is_some_and(|id| self.group.voter_sets() == [BTreeSet::from([id])]);
         if has_only_vote && self.grows_by_tokens {
             // Until the log knows that too, a node that gives up its vote would just be dropped.
             if !self.group.read(Shard::grows_by_tokens) {
@@ -113,7 +117,7 @@ impl ClusterService {
         // If the node id is vacant already, an earlier request has only to be finished.
         let mut lacking = 0;
         let mut lost = Vec::new();
-        if holder != VACANT {
+        if let Holder::Node(holder) = holder {
             // An edge holds no vote and no counted copy of a song.
             let staying = if jam_proto::place::is_edge(holder) {
                 Vec::new()
@@ -132,7 +136,7 @@ impl ClusterService {
             let staying = staying.iter().map(|report| report.id).collect();
             let op = Op::RemoveNode(RemoveNode { place: node_id, holder, staying });
             let outcome = self.group.propose(op, TIMEOUT).await?;
-            if outcome != Outcome::Node(VACANT) {
+            if outcome != Outcome::Vacant {
                 return Err(ApiError::Unavailable("the members changed meanwhile".to_owned()));
             }
             tracing::info!(node = node_id, lacking, "a node is removed");
@@ -161,7 +165,7 @@ impl ClusterService {
     ) -> Result<Vec<NodeReport>, ApiError> {
         let committed = self.group.status().applied;
         let is_vacant =
-            |node_id| self.group.read(|shard| shard.replacement(node_id) == Some(VACANT));
+            |node_id| self.group.read(|shard| shard.replacement(node_id) == Some(Holder::Vacant));
         let stays = |member: &&Member| {
             member.voter && member.place != request.node && !is_vacant(member.place)
         };

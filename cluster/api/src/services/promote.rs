@@ -7,7 +7,7 @@ use std::time::Duration;
 use jam_engine::error::api_error::ApiError;
 use jam_engine::group::shard::GroupStatus;
 use jam_engine::raft::members::LAG_ENTRIES_MAX;
-use jam_proto::shard::VACANT;
+use jam_proto::shard::Holder;
 use jam_proto::wire::peer::v1::ReadinessReply;
 use jam_proto::wire::v1::{PromoteReply, PromoteRequest};
 use tokio::time::timeout;
@@ -30,14 +30,16 @@ impl ClusterService {
         self.group.read_barrier(READ_TIMEOUT).await?;
 
         let status = self.group.status();
-        let raft_id = self.group.read(|shard| shard.replacement(node_id)).unwrap_or(node_id);
+        let holder = self.group.read(|shard| shard.replacement(node_id));
+        let raft_id = holder.map_or(Some(node_id), Holder::raft_id);
+        let raft_id = raft_id.ok_or_else(|| no_such_node(node_id))?;
         if jam_proto::place::is_edge(raft_id) {
             return Err(ApiError::bad_request(format!(
                 "node {node_id} is an edge, and never votes; remove it, and join it again with an empty data folder and without --edge"
             )));
         }
         let Some(member) = status.members.iter().find(|member| member.id == raft_id) else {
-            if raft_id == node_id || raft_id == VACANT {
+            if raft_id == node_id {
                 return Err(no_such_node(node_id));
             }
             return Err(ApiError::NodeNotReady(format!(

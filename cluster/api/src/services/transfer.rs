@@ -10,18 +10,18 @@ use jam_proto::wire::v1::{DrainReply, DrainRequest};
 use tokio::time::{Instant, timeout};
 
 use super::NO_LEADER;
-use super::cluster::{ANY_VOTER, ClusterService, TRANSFER_TIMEOUT};
+use super::cluster::{ClusterService, TRANSFER_TIMEOUT};
 use super::replace::no_such_node;
 
 impl ClusterService {
-    /// Hands the leadership to the voter `to`, which is a node id or a Raft id. With [`ANY_VOTER`],
+    /// Hands the leadership to the voter `to`, which is a node id or a Raft id. Without one,
     /// the best one is chosen. Returns the Raft id of the node that leads then.
-    pub(super) async fn transfer_here(&self, to: u64) -> Result<u64, ApiError> {
+    pub(super) async fn transfer_here(&self, to: Option<u64>) -> Result<u64, ApiError> {
         let status = self.group.status();
         if status.leader != Some(status.id) {
             return Err(ApiError::NotLeader);
         }
-        if to == status.id || to == self.group.place() {
+        if to == Some(status.id) || to == Some(self.group.place()) {
             return Ok(status.id);
         }
 
@@ -35,7 +35,9 @@ impl ClusterService {
         }
 
         let mut heirs = self.group.heirs().await;
-        heirs.retain(|Heir { member, .. }| [ANY_VOTER, member.id, member.place].contains(&to));
+        heirs.retain(|Heir { member, .. }| {
+            to.is_none_or(|to| to == member.id || to == member.place)
+        });
         for heir in heirs.iter().filter(|heir| !heir.is_drained) {
             match self.group.transfer(heir.member.id, TRANSFER_TIMEOUT).await {
                 Ok(leader) => return Ok(leader),
@@ -80,7 +82,7 @@ impl ClusterService {
         }
 
         if !undo {
-            match self.transfer_here(ANY_VOTER).await {
+            match self.transfer_here(None).await {
                 Ok(_) | Err(ApiError::NotLeader) => {}
                 Err(refusal) => return Err(refusal),
             }
@@ -100,22 +102,22 @@ impl ClusterService {
 
 /// Explains why the leader with the node id `own` still leads, after none of the `heirs`, the
 /// candidates that `to` names, has taken over.
-fn no_heir(own: u64, to: u64, heirs: &[Heir]) -> ApiError {
+fn no_heir(own: u64, to: Option<u64>, heirs: &[Heir]) -> ApiError {
     match (to, heirs.iter().find(|heir| heir.is_drained)) {
-        (ANY_VOTER, _) if heirs.is_empty() => {
+        (None, _) if heirs.is_empty() => {
             ApiError::NodeUnknown("there is no other voter to lead".to_owned())
         }
-        (to, _) if heirs.is_empty() => ApiError::NodeUnknown(format!(
+        (Some(to), _) if heirs.is_empty() => ApiError::NodeUnknown(format!(
             "node {to} is not a voter of this cluster; `jam cluster members` lists them"
         )),
         (_, Some(Heir { member, .. })) => ApiError::NodeNotReady(format!(
             "node {0} is drained, so node {own} remains the leader; run `jam cluster drain {0} --undo` first",
             member.place
         )),
-        (ANY_VOTER, None) => ApiError::NodeSilent(format!(
+        (None, None) => ApiError::NodeSilent(format!(
             "no other voter answers, so node {own} remains the leader; start one of them first"
         )),
-        (to, None) => ApiError::NodeSilent(format!(
+        (Some(to), None) => ApiError::NodeSilent(format!(
             "node {to} does not answer, so node {own} remains the leader; start node {to} first, or name another node"
         )),
     }

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use jam_proto::level::FeatureLevel;
+use jam_proto::shard::Holder;
 use jam_proto::wire::peer::v1::{JoinReply, JoinRequest};
 use openraft::async_runtime::WatchReceiver;
 use openraft::{ChangeMembers, Instant, RaftMetrics};
@@ -307,7 +308,7 @@ impl Handle {
             return Err(Status::failed_precondition("this is another cluster"));
         }
         let JoinRequest { node, place, .. } = request;
-        match self.state.read().shard.replacement(*place) {
+        match self.state.read().shard.replacement(*place).and_then(Holder::raft_id) {
             Some(latest) if latest == *node || (latest > *node && votes) => Ok(incarnation),
             Some(latest) if latest > *node => {
                 let sentence = format!(

@@ -11,7 +11,7 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use jam_proto::place;
-use jam_proto::shard::VACANT;
+use jam_proto::shard::Holder;
 use openraft::ChangeMembers;
 use openraft::async_runtime::WatchReceiver;
 use tonic::Status;
@@ -27,7 +27,7 @@ impl Handle {
     /// Removes the members whose `--id` is vacant from the membership. Only the leader can do this.
     pub async fn finish_removals(self: &Arc<Self>) -> Result<(), Status> {
         let membership = self.raft.metrics().borrow_watched().membership_config.clone();
-        let is_vacant = |place| self.state.read().shard.replacement(place) == Some(VACANT);
+        let is_vacant = |place| self.state.read().shard.replacement(place) == Some(Holder::Vacant);
         // If outgoing voters are demoted to learners, so is a voter that was replaced.
         let retains = self.state.read().shard.grows_by_tokens();
         let is_replaced = |id: u64, place| {

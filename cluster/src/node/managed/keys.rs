@@ -12,7 +12,7 @@ use jam_api::services::enrollment::issuer::{Issuer, LIFETIME};
 use jam_certs::Contents;
 use jam_engine::group::shard::Group;
 use jam_engine::task::poll;
-use jam_proto::shard::{Shard, VACANT};
+use jam_proto::shard::{Holder, Shard};
 use jam_proto::wire::peer::v1::{EnrollReply, EnrollRequest};
 use jam_trust::{Authority, Key, Roster, new_key, public_key};
 use jam_world::World;
@@ -216,7 +216,7 @@ async fn save_roster(files: &Files, roster: &Roster) -> anyhow::Result<()> {
 
 fn roster_of(group: &Group) -> Roster {
     let mut roster = group.read(|shard: &Shard| {
-        let removed = shard.replacements().filter(|(_, holder)| *holder == VACANT);
+        let removed = shard.replacements().filter(|(_, holder)| *holder == Holder::Vacant);
         Roster {
             keys: shard.machine_keys().map(|(node, key)| (node, Key(key.to_vec()))).collect(),
             removed: removed.map(|(node, _)| node).collect(),

@@ -6,6 +6,8 @@ use std::sync::{Arc, OnceLock};
 
 use futures_util::stream::BoxStream;
 use futures_util::{StreamExt, TryFutureExt, TryStreamExt};
+use jam_proto::shard::Holder;
+use jam_proto::shard::Holder;
 use jam_proto::wire::peer::v1::peer_server::Peer;
 use jam_proto::wire::peer::v1::{
     AdoptReply, AdoptRequest, HelloReply, HelloRequest, JoinReply, JoinRequest, PeerHeader,
@@ -95,7 +97,8 @@ impl Peer for PeerService {
             if certified_id == Some(caller_id) && !hello.address.is_empty() {
                 handle.address_hints.lock().claims.insert(caller_id, hello.address.clone());
             }
-            let replacement = handle.state.read().shard.replacement(caller_id);
+            let replacement =
+                handle.state.read().shard.replacement(caller_id).and_then(Holder::raft_id);
             // A Raft id that is already in the membership is offered only to the data folder that
             // holds it.
             let is_free = |id: &u64| {

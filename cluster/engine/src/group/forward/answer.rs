@@ -4,7 +4,7 @@ use jam_proto::command::Reply;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::level::FeatureLevel;
 use jam_proto::phrase::Phrase;
-use jam_proto::shard::Outcome;
+use jam_proto::shard::{Holder, Outcome};
 use jam_proto::wire::peer::v1::answer::Answer as Wire;
 use jam_proto::wire::peer::v1::{Answer, Refused, SessionAnswer};
 use tonic::{Code, Status};
@@ -29,6 +29,7 @@ pub fn to_wire(proposed: Result<Outcome, ApiError>) -> Answer {
         Ok(Outcome::Lost) => Wire::Lost(true),
         Ok(Outcome::Epoch) => Wire::Epoch(true),
         Ok(Outcome::Node(node)) => Wire::Node(node),
+        Ok(Outcome::Vacant) => Wire::Node(Holder::Vacant.to_wire()),
         Ok(Outcome::Level(level)) => Wire::Level(level.0),
         Ok(Outcome::People(Ok(()))) => Wire::People(true),
         Ok(Outcome::People(Err(denial))) => return to_wire(Err(denial.into())),
@@ -72,7 +73,7 @@ pub fn from_wire(answer: Answer) -> Result<Outcome, ApiError> {
         Wire::Forgotten(_) => Outcome::Forgotten,
         Wire::Lost(_) => Outcome::Lost,
         Wire::Epoch(_) => Outcome::Epoch,
-        Wire::Node(node) => Outcome::Node(node),
+        Wire::Node(node) => Holder::from_wire(node).into(),
         Wire::Level(level) => Outcome::Level(FeatureLevel(level)),
         Wire::People(_) => Outcome::People(Ok(())),
         Wire::Nothing(_) => Outcome::Nothing,
@@ -123,6 +124,7 @@ mod tests {
             Ok(Outcome::Lost),
             Ok(Outcome::Epoch),
             Ok(Outcome::Node(4)),
+            Ok(Outcome::Vacant),
             Ok(Outcome::Level(FeatureLevel(1))),
             Ok(Outcome::Nothing),
             Err(ApiError::Unknown),

@@ -16,7 +16,7 @@ use jam_proto::level;
 use jam_proto::limits::OPERATION_BYTES_MAX;
 use jam_proto::op_info;
 use jam_proto::people;
-use jam_proto::shard::{Outcome, Shard};
+use jam_proto::shard::{Holder, Outcome, Shard};
 use jam_proto::time::{Flicks, SharedTime};
 use jam_proto::wire::log::v1::log_entry::Op;
 use jam_proto::wire::log::v1::{LogEntry, people_change};
@@ -97,8 +97,8 @@ impl Leading {
         let membership = metrics.borrow_watched().membership_config.clone();
         let state = self.handle.state.read();
         let is_replaced = |id: &u64| {
-            let latest = |place| state.shard.replacement(place).unwrap_or(*id);
-            membership.get_node(id).is_some_and(|node| latest(node.place) != *id)
+            let latest = |place| state.shard.replacement(place).unwrap_or(Holder::Node(*id));
+            membership.get_node(id).is_some_and(|node| latest(node.place) != Holder::Node(*id))
         };
         let holders = claimed.iter().copied().filter(|id| !is_replaced(id)).collect();
         Ok(holders::check(&holders, membership.membership().get_joint_config())?)

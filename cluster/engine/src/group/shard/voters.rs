@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use jam_proto::shard::VACANT;
+use jam_proto::shard::Holder;
 use openraft::ChangeMembers;
 use openraft::async_runtime::WatchReceiver;
 use tokio::sync::Mutex;
@@ -45,7 +45,9 @@ impl Group {
         let state = handle.state.read();
         let is_settled = latest.log_id() == state.membership.log_id()
             && latest.membership().get_joint_config().len() == 1
-            && latest.nodes().all(|(_, it)| state.shard.replacement(it.place) != Some(VACANT));
+            && latest
+                .nodes()
+                .all(|(_, it)| state.shard.replacement(it.place) != Some(Holder::Vacant));
         is_settled.then_some(SettledVoters(latest)).ok_or_else(changing)
     }
 
