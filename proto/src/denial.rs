@@ -157,6 +157,7 @@ impl Denial {
             Self::NoGuestUploads => Phrase::new("no_guest_uploads"),
             Self::Stolen => Phrase::new("login_copied"),
             Self::Claimed => Phrase::new("claimed"),
+            Self::OtherCluster => Phrase::new("login_of_other_cluster"),
             Self::LastOperator => Phrase::new("last_operator"),
             Self::OwnAccount => Phrase::new("own_account"),
             Self::TooManyInvites => Phrase::new("too_many_invites").with("limit", &OWN_INVITES_MAX),
@@ -195,8 +196,7 @@ impl Denial {
             | Self::InviteVoid
             | Self::PersonUnknown
             | Self::RoomUnknown
-            | Self::TrackGone
-            | Self::OtherCluster => return None,
+            | Self::TrackGone => return None,
         })
     }
 

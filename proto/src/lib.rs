@@ -17,7 +17,6 @@
 //! use jam_proto::command::Command;
 //! use jam_proto::event::{Event, EventKind, Song};
 //! use jam_proto::ids::{EntryId, Revision, RoomCode, TrackId};
-//! use jam_proto::level::FeatureLevel;
 //! use jam_proto::room::Room;
 //! use jam_proto::time::{Flicks, SharedTime};
 //!
@@ -47,7 +46,7 @@
 //! for (command, revision) in commands.iter().zip(2..) {
 //!     let ann = "ann".into();
 //!     let song = Some(Arc::new(song.clone()));
-//!     let kind = room.judge(FeatureLevel::CURRENT, command, &ann, song, at(1))?;
+//!     let kind = room.judge(command, &ann, song, at(1))?;
 //!     room.fold(&event(revision, 1, kind.expect("the command changes something")))?;
 //! }
 //!

@@ -8,8 +8,6 @@ use std::fmt;
 use prost::Message;
 use serde::Serialize;
 
-use crate::level::FeatureLevel;
-
 /// The metadata of a gRPC status that holds the phrase.
 pub const METADATA_KEY: &str = "jam-phrase-bin";
 /// A text with a longer phrase is stored only in English.
@@ -77,7 +75,7 @@ impl Phrase {
     }
 
     /// The form that the log and the state hold. It is empty if the phrase is too long.
-    pub fn to_stored(&self, _: FeatureLevel) -> Vec<u8> {
+    pub fn to_stored(&self) -> Vec<u8> {
         let is_stored = self.encoded_len() <= STORED_BYTES_MAX;
         if is_stored { self.to_wire() } else { Vec::new() }
     }

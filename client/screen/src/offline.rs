@@ -24,7 +24,6 @@ use jam_proto::command::Command;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::event::{Event, EventKind};
 use jam_proto::ids::{Revision, RoomCode, TrackId};
-use jam_proto::level::FeatureLevel;
 use jam_proto::limits::QUEUE_ENTRIES_MAX;
 use jam_proto::room::Room;
 use jam_proto::sync::SharedMap;
@@ -253,7 +252,7 @@ impl OfflinePlayer {
         };
         let song = song.map(|download| download.song.clone());
         let by = self.user.clone();
-        let kind = self.room.judge(FeatureLevel::CURRENT, command, &by, song, effective_at)?;
+        let kind = self.room.judge(command, &by, song, effective_at)?;
 
         let revision = Revision(self.room.revision().0 + 1);
         let event = kind.map(|kind| Event { revision, stamp, effective_at, by, kind });

@@ -11,6 +11,7 @@ export const ERRORS = {
   login_copied: () =>
     t("Two copies of this device's login were used, so it was ended. Log in again, and check your devices."),
   claimed: () => t('This cluster has an operator already; ask them for an invite.'),
+  login_of_other_cluster: () => t('You have been logged out. Open your link again, or log in.'),
   last_operator: () => t('This is the last operator; make another one first.'),
   own_account: () => t('This is your own account. Change its password on the account page.'),
   hosts_machine: () =>
@@ -53,7 +54,6 @@ export const ERRORS = {
   api_token_name: () => t('You already have an API token of this name; revoke it, or choose another name.'),
   earlier_password: () => t('An earlier attempt has set another password. Log in with that one.'),
   gone: () => t('That does not exist, or you may not see it.'),
-  older_leader: () => t('This needs a newer Jam on all servers. Ask the host to upgrade them.'),
   too_many_pages: () => t('You have too many pages open at this node; close some.'),
   other_version: () => t('The server has another version of Jam now. Reload the page to open this.'),
 

@@ -79,8 +79,6 @@ export const PROBLEMS = {
       '{{host}} is on a private network, and node {{node}} does not allow it. An operator can start every machine with {{flag}}.',
       { host, node, flag: `--allow-fetch ${host}` },
     ),
-  private_host: ({ host }) =>
-    t('{{host}} is on a private network. An operator can allow it with {{flag}}.', { host, flag: '--allow-fetch' }),
   fetch_failed: ({ host }) => t("Can't fetch from {{host}}.", { host }),
   http_status: ({ host, status }) =>
     t('{{host}} answered with HTTP status {{status}}; check the address, or try again later.', { host, status }),

@@ -203,7 +203,7 @@ fn prepare(
     // edit that names songs of the list.
     let focus: Vec<RowId> = row.into_iter().chain(before).filter(|id| id.key().is_some()).collect();
     if let Kind::Shuffle(seed) = kind {
-        view.order.pin_song_after_announcement(view.state.level());
+        view.order.pin_song_after_announcement();
         view.order.set_shuffle(seed);
     }
     let needs_excerpt = !focus.is_empty() || matches!(kind, Kind::Shuffle(_));

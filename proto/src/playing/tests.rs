@@ -6,7 +6,6 @@ use super::*;
 use crate::command::Command;
 use crate::event::{Event, EventKind, Song};
 use crate::ids::{Revision, RoomCode, TrackId};
-use crate::level::FeatureLevel;
 use crate::library::{Item, ItemId};
 use crate::live::{self, Change, Hold};
 use crate::loudness::Gain;
@@ -190,8 +189,7 @@ fn abilities_agree_with_what_a_room_accepts() {
     for room in &rooms {
         let playing = Playing::at(room, at(20));
         let entry = playing.sound.id().expect("there is a sound");
-        let is_valid =
-            |command| room.judge(FeatureLevel::CURRENT, &command, &guest, None, at(20)).is_ok();
+        let is_valid = |command| room.judge(&command, &guest, None, at(20)).is_ok();
         let skip = Command::Skip { entry };
         let guest_skips = may(&guest, Role::Guest, &settings, &skip, room, at(20)).is_ok();
 

@@ -13,7 +13,6 @@ use crate::command::Command;
 use crate::event::Song;
 use crate::fade::Fade;
 use crate::ids::TrackId;
-use crate::level::FeatureLevel;
 use crate::rules::Setting;
 use crate::time::FLICKS_PER_SECOND;
 use crate::wire::v1::{Loudness, Track};
@@ -207,9 +206,7 @@ impl Tick {
             Edit::WithdrawPlan => return Some(EventKind::FadePlanned { fade: None }),
         };
 
-        let validate = |room: &Room| {
-            room.judge(FeatureLevel::CURRENT, &command, &"ann".into(), song.clone(), at)
-        };
+        let validate = |room: &Room| room.judge(&command, &"ann".into(), song.clone(), at);
         let result = validate(room);
         assert_eq!(
             result,

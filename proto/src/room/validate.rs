@@ -9,7 +9,6 @@ use crate::command::{Command, Rejection};
 use crate::denial::Denial;
 use crate::event::{Entry, Event, EventKind, Repeat, Song};
 use crate::ids::{EntryId, Revision, TrackId};
-use crate::level::FeatureLevel;
 use crate::limits;
 use crate::rules::{Access, Setting};
 use crate::time::{Flicks, SharedTime};
@@ -22,18 +21,6 @@ impl Room {
     /// For an `Enqueue`, `song` is the song of the committed track, if the cluster has it. The
     /// default cap on members is assumed.
     pub fn judge(
-        &self,
-        _: FeatureLevel,
-        command: &Command,
-        by: &Author,
-        song: Option<Arc<Song>>,
-        effective_at: SharedTime,
-    ) -> Result<Option<EventKind>, Rejection> {
-        let judged = self.judge_phrased(command, by, song, effective_at);
-        judged.map_err(|rejection| rejection.with_phrase(None))
-    }
-
-    pub(crate) fn judge_phrased(
         &self,
         command: &Command,
         by: &Author,

@@ -7,7 +7,6 @@ use std::sync::Arc;
 use jam_proto::command::{Command, Rejection};
 use jam_proto::event::{Event, EventKind, Repeat, Song};
 use jam_proto::ids::{EntryId, Revision, RoomCode, TrackId};
-use jam_proto::level::FeatureLevel;
 use jam_proto::room::Room;
 use jam_proto::time::{Flicks, SharedTime};
 use jam_proto::wire::v1::Track;
@@ -53,7 +52,7 @@ impl Live {
             }
             _ => None,
         };
-        self.room.judge(FeatureLevel::CURRENT, command, &"ann".into(), song, self.now)
+        self.room.judge(command, &"ann".into(), song, self.now)
     }
 
     fn wait(&mut self, secs: i64) {

@@ -8,7 +8,6 @@ use jam_proto::author::Author;
 use jam_proto::command::Command;
 use jam_proto::event::{Entry, Event, EventKind, Repeat, Song};
 use jam_proto::ids::{EntryId, PersonId, Revision, RoomCode, TrackId};
-use jam_proto::level::FeatureLevel;
 use jam_proto::room::{Parts, Room, Turn, may};
 use jam_proto::rules::{Access, MemberChange, Role, Setting, Switch};
 use jam_proto::time::{Flicks, SharedTime};
@@ -68,7 +67,7 @@ impl Party {
         may(&by, room.role_of(&by).ok()?, room.settings(), command, room, *now).ok()?;
         let song =
             Arc::new(Song::of(TRACK, &Track { frames: 60, sample_rate: 1, ..Track::default() }));
-        let kind = room.judge(FeatureLevel::CURRENT, command, &by, Some(song), *now).ok()??;
+        let kind = room.judge(command, &by, Some(song), *now).ok()??;
         room.fold(&Event {
             revision: Revision(room.revision().0 + 1),
             stamp: *now,

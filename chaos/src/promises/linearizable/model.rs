@@ -7,7 +7,6 @@ use std::sync::{Arc, OnceLock};
 use jam_proto::command::{Command, Rejection, Reply, RoomCommand};
 use jam_proto::event::{Event, EventKind, Song};
 use jam_proto::ids::{EntryId, Revision, TrackId};
-use jam_proto::level::FeatureLevel;
 use jam_proto::room::Room;
 use jam_proto::time::SharedTime;
 use jam_proto::wire::v1::{SubmitReply, Track};
@@ -147,19 +146,11 @@ impl Step {
 }
 
 impl AnsweredCommand {
-    /// Returns `None` if the room would give a different reply than the client received. The
-    /// feature level rises once, soon after a cluster has formed, and clients do not learn when. So
-    /// the rules of either level are accepted.
-    fn apply_to(&self, room: Option<&Room>) -> Option<Effect> {
-        let levels = [FeatureLevel::CURRENT, FeatureLevel::FIRST];
-        levels.into_iter().find_map(|level| self.apply_at_level(level, room))
-    }
-
-    /// Runs the command on the model at one feature level. Returns its effect if the model gives
+    /// Runs the command on the model. Returns its effect if the model gives
     /// exactly the reply that the client received, and the effective time does not go backwards.
-    fn apply_at_level(&self, level: FeatureLevel, room: Option<&Room>) -> Option<Effect> {
+    fn apply_to(&self, room: Option<&Room>) -> Option<Effect> {
         let effective_at = SharedTime(self.received.effective_at);
-        let (effect, revision, entry, rejection) = match self.validate(level, room, effective_at) {
+        let (effect, revision, entry, rejection) = match self.validate(room, effective_at) {
             Ok(Some(kind)) => {
                 let revision = Revision(room.map_or(0, |room| room.revision().0) + 1);
                 let entry = added_entry(&kind);
@@ -185,14 +176,13 @@ impl AnsweredCommand {
     /// Returns the event that the command causes, if any, or its rejection.
     fn validate(
         &self,
-        level: FeatureLevel,
         room: Option<&Room>,
         effective_at: SharedTime,
     ) -> Result<Option<EventKind>, Rejection> {
         let code = &self.command.room;
         match (room, &self.command.command) {
             (Some(room), command) => {
-                let kind = self.validate_in_room(level, room, command, effective_at)?;
+                let kind = self.validate_in_room(room, command, effective_at)?;
                 match (&kind, self.received.rejection.as_ref()) {
                     // This limit depends on all rooms together, which the model does not know.
                     (Some(EventKind::Enqueued { .. }), Some(received))
@@ -216,13 +206,14 @@ impl AnsweredCommand {
 
     fn validate_in_room(
         &self,
-        level: FeatureLevel,
         room: &Room,
         command: &Command,
         effective_at: SharedTime,
     ) -> Result<Option<EventKind>, Rejection> {
         let song = self.track.as_ref().and_then(song);
-        room.judge(level, command, &self.user.as_str().into(), song, effective_at)
+        let validated = room.judge(command, &self.user.as_str().into(), song, effective_at);
+        // The history records replies without their phrases.
+        validated.map_err(|rejection| rejection.with_phrase(None))
     }
 }
 

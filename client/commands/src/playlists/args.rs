@@ -179,7 +179,7 @@ pub(crate) enum PlaylistVerb {
     },
     /// Delete a playlist, which its owner can restore for 30 days
     #[command(
-        after_help = "Example:\n  jam playlist delete \"Road trip\"\n\njam does not ask for confirmation. Below feature level 19, deleting is final."
+        after_help = "Example:\n  jam playlist delete \"Road trip\"\n\njam does not ask for confirmation."
     )]
     Delete {
         /// The playlist: its id, its link or its whole name

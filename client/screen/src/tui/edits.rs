@@ -15,7 +15,6 @@ use jam_proto::author::Author;
 use jam_proto::command::{Command, Rejection};
 use jam_proto::event::{Event, EventKind, Song};
 use jam_proto::ids::{EntryId, Revision};
-use jam_proto::level::FeatureLevel;
 use jam_proto::room::Room;
 use jam_proto::time::SharedTime;
 use jam_proto::wire::v1::SubmitReply;
@@ -425,7 +424,7 @@ fn apply(
     at: SharedTime,
 ) -> Result<Option<EventKind>, Rejection> {
     let at = at.max(room.last_effective());
-    let outcome = room.judge(FeatureLevel::CURRENT, &edit.command, by, edit.song.clone(), at)?;
+    let outcome = room.judge(&edit.command, by, edit.song.clone(), at)?;
     if let Some(kind) = outcome.clone() {
         let revision = Revision(room.revision().0 + 1);
         let event = Event { revision, stamp: at, effective_at: at, by: by.clone(), kind };

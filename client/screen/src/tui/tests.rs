@@ -21,7 +21,6 @@ use jam_listener::net::news::News;
 use jam_proto::command::Command;
 use jam_proto::event::{Event, EventKind, Song};
 use jam_proto::ids::{Revision, RoomCode, TrackId};
-use jam_proto::level::FeatureLevel;
 use jam_proto::loudness::Gain;
 use jam_proto::quality::Quality;
 use jam_proto::room::Room;
@@ -96,7 +95,7 @@ impl Scene {
         };
         let by = by.into();
         let at = SharedTime(Flicks::from_nanos(self.now_ns).0);
-        let outcome = self.room.judge(FeatureLevel::CURRENT, command, &by, song, at);
+        let outcome = self.room.judge(command, &by, song, at);
         let kind = outcome.expect("the room takes it").expect("it changes something");
 
         let entry = if let EventKind::Enqueued { entry, .. } = &kind { entry.id.0 } else { 0 };

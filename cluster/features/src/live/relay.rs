@@ -17,7 +17,6 @@ use jam_people::Requester;
 use jam_proto::command::Rejection;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::{EntryId, RoomCode};
-use jam_proto::level::FeatureLevel;
 use jam_proto::live::{Live, chunk};
 use jam_proto::people::Actor;
 use jam_proto::phrase::Phrased;
@@ -54,9 +53,9 @@ impl Key {
     }
 
     /// The change that ends a station for a problem.
-    pub(super) fn failure(&self, problem: &Phrased, level: FeatureLevel) -> ChangeLive {
+    pub(super) fn failure(&self, problem: &Phrased) -> ChangeLive {
         let change = self.change(Change::Failed(chunk::clean_text(&problem.english)));
-        ChangeLive { failed_phrase: problem.phrase.to_stored(level), ..change }
+        ChangeLive { failed_phrase: problem.phrase.to_stored(), ..change }
     }
 }
 

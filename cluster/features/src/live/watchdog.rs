@@ -68,7 +68,7 @@ impl Watchdog {
             };
 
             if is_station && silence(activity.new_chunk_at) >= STATION_TIMEOUT {
-                overdue.push(key.failure(&final_problem(activity.problem), state.level()));
+                overdue.push(key.failure(&final_problem(activity.problem)));
             } else if !is_station && silence(activity.pushed_at) >= SENDER_TIMEOUT {
                 overdue.push(key.change(Change::SenderGone(true)));
             }

@@ -143,7 +143,7 @@ impl MixSpec {
         let mut add = |title: Phrased, items: Vec<u32>| {
             if !items.is_empty() {
                 let id = key(mixes.len() as i64);
-                let title_phrase = title.phrase.to_stored(state.level());
+                let title_phrase = title.phrase.to_stored();
                 mixes.push(StoredMix { id, title: title.english, title_phrase, items });
             }
         };

@@ -120,7 +120,7 @@ impl Criteria {
             room: self.room.clone(),
             picks: self.picks,
             item,
-            reason_phrase: reason.phrase.to_stored(state.level()),
+            reason_phrase: reason.phrase.to_stored(),
             reason: reason.english,
             start: self.start.clone(),
         })

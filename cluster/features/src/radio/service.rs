@@ -188,7 +188,7 @@ fn first_pick(
     criteria.start = Some(StartStation {
         seed: seed.to_string(),
         title: title.english,
-        title_phrase: title.phrase.to_stored(state.level()),
+        title_phrase: title.phrase.to_stored(),
         now: asked.now,
     });
     Ok(criteria)

@@ -267,7 +267,7 @@ impl Firing {
             date: self.due.date,
             due_unix: self.due.due_unix,
             read_at: changes.clock.now().0,
-            failure_phrase: failure.phrase.to_stored(changes.group.read(Shard::level)),
+            failure_phrase: failure.phrase.to_stored(),
             failure: failure.english,
             list,
             is_deserted: !self.presence.has_listeners(&self.room),

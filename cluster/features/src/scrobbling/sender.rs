@@ -142,7 +142,7 @@ impl Attempt {
             scrobbler: self.scrobbler.id,
             listen: self.listen.id,
             kind: Some(outcome),
-            why_phrase: why.phrase.to_stored(client.changes.group.read(Shard::level)),
+            why_phrase: why.phrase.to_stored(),
         });
         if let Err(error) = client.changes.propose(operation(NO_CALLER, change(settle))).await {
             tracing::debug!(%error, "could not store the answer to a listen; it will be sent again");

@@ -10,7 +10,6 @@ use crate::command::Command;
 use crate::crossfade::{self, Audible, Step};
 use crate::event::{Event, EventKind, Repeat, Song};
 use crate::ids::{Revision, RoomCode, TrackId};
-use crate::level::FeatureLevel;
 use crate::library::Library;
 use crate::room::Turnover;
 use crate::rules::Setting;
@@ -100,7 +99,7 @@ fn event_of(room: &Room, edit: Edit, at: SharedTime) -> Option<EventKind> {
         Edit::Crossfade(secs) => Command::Configure(Setting::Crossfade(secs)),
     };
 
-    room.judge(FeatureLevel::CURRENT, &command, &Author::from("ann"), song, at).ok()?
+    room.judge(&command, &Author::from("ann"), song, at).ok()?
 }
 
 /// What is heard at `time`, apart from when it is due to end.

@@ -7,7 +7,6 @@ use crate::author::Author;
 use crate::command::Rejection;
 use crate::event::{Entry, Song};
 use crate::ids::{EntryId, RoomCode, TrackId};
-use crate::level::FeatureLevel;
 use crate::library::{Item, ItemId, Viewer};
 use crate::order::{Order, Row, RowId};
 use crate::replay::rules;
@@ -213,7 +212,7 @@ rules! {
     /// A shuffle moved the song of the list that follows an announcement.
     fn pin_song_after_announcement(order: &mut Order) {
         ..DOORBELL => (),
-        _ => order.pin_song_after_announcement(FeatureLevel::CURRENT),
+        _ => order.pin_song_after_announcement(),
     }
 
     /// A room that repeated one song left an announcement by a jump.

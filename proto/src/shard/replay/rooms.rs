@@ -22,7 +22,7 @@ rules! {
 
     /// Play, Pause and Skip had to name the current entry. Later, one vote of two people still
     /// skipped a song.
-    fn judge_phrased(
+    fn judge(
         room: &Room,
         command: &Command,
         by: &Author,
@@ -30,8 +30,8 @@ rules! {
         at: SharedTime,
     ) -> Result<Option<EventKind>, Rejection> {
         ..HEARD => judge_for_current_entry(room, command, by, song, at),
-        ..LISTS => room.judge_phrased(&with_one_vote_of_two(command), by, song, at),
-        _ => room.judge_phrased(command, by, song, at),
+        ..LISTS => room.judge(&with_one_vote_of_two(command), by, song, at),
+        _ => room.judge(command, by, song, at),
     }
 
     /// Only guests were limited, by the role of their invite.
@@ -105,7 +105,7 @@ fn judge_for_current_entry(
         }
         _ => {}
     }
-    room.judge_phrased(command, by, song, at)
+    room.judge(command, by, song, at)
 }
 
 /// Two people needed as many votes as one person does.

@@ -4,7 +4,6 @@ use crate::author::Author;
 use crate::convert::{self, Malformed, within_range};
 use crate::event::Entry;
 use crate::ids::{Origin, SessionId};
-use crate::level::FeatureLevel;
 use crate::phrase::Phrase;
 use crate::place;
 use crate::replay::rules;
@@ -60,7 +59,7 @@ rules! {
     /// Texts were stored only in English.
     fn stored_phrase(phrase: &Phrase) -> Vec<u8> {
         ..PHRASES => Vec::new(),
-        _ => phrase.to_stored(FeatureLevel::CURRENT),
+        _ => phrase.to_stored(),
     }
 
     /// Every entry of a snapshot had its song.

@@ -26,11 +26,13 @@ impl Forwarder {
     /// Waits until `track` is no longer deferred.
     pub async fn confirm(&self, track: TrackId, deadline: Instant) -> Result<(), ApiError> {
         let Some(confirm) = self.confirm.get() else { return Ok(()) };
-        let slow = |_| Err("the song is still being copied to the nodes; try again".to_owned());
-        timeout_at(deadline, confirm(track))
-            .await
-            .unwrap_or_else(slow)
-            .map_err(ApiError::Unavailable)
+        match timeout_at(deadline, confirm(track)).await {
+            Ok(confirmed) => confirmed.map_err(ApiError::Unavailable),
+            Err(_) => Err(crate::refuse!(
+                Unavailable::still_copying,
+                "the song is still being copied to the nodes; try again"
+            )),
+        }
     }
 }
 

@@ -62,7 +62,7 @@ pub(super) fn start(
     if let Some(selection) = selection {
         let title = list_title(state, viewer, request, selection, any_song);
         list.plan.title = title.english;
-        list.plan.title_phrase = title.phrase.to_stored(state.level());
+        list.plan.title_phrase = title.phrase.to_stored();
     }
     let list = List::new(list.plan, list.by, seed, first);
     start_of_list(state, request, queue, &list, &all, first, any_song)

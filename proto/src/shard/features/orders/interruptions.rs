@@ -10,7 +10,6 @@ use crate::author::Author;
 use crate::command::{Command, Rejection};
 use crate::event::{Event, EventKind, Repeat, Song};
 use crate::ids::TrackId;
-use crate::level::FeatureLevel;
 use crate::limits::REPEATED_SECS_MIN;
 use crate::order::{Order, Row, RowId};
 use crate::room::Sounding;
@@ -72,7 +71,7 @@ impl Order {
 
     /// If a song of the list follows the playing announcement, pins it as a request, so that a
     /// shuffle leaves it there.
-    pub fn pin_song_after_announcement(&mut self, _: FeatureLevel) {
+    pub fn pin_song_after_announcement(&mut self) {
         if !self.is_at_announcement() {
             return;
         }

@@ -11,7 +11,6 @@ use super::{Context, Schedules};
 use crate::author::Author;
 use crate::command::Command;
 use crate::ids::{PersonId, RoomCode};
-use crate::level::FeatureLevel;
 use crate::phrase;
 use crate::phrase::{Phrase, Phrased};
 use crate::room::Action;
@@ -109,7 +108,7 @@ impl OpenStart {
     pub(in crate::shard) fn add_problem(&mut self, problem: Phrased) {
         // A stored start may have problems without phrases.
         self.problem_phrases.resize(self.problems.len(), Vec::new());
-        self.problem_phrases.push(problem.phrase.to_stored(FeatureLevel::CURRENT));
+        self.problem_phrases.push(problem.phrase.to_stored());
         self.problems.push(problem.english);
     }
 
