@@ -28,8 +28,8 @@
 //! | a batch of runs reached the situations that it is meant to test | [`mod@sometimes`] |
 //!
 //! The checkers build on [`mod@replay`], which reconstructs the committed log and the rooms that
-//! result from it. By convention, a checker's entry point is `judge`, which returns a
-//! [`verdict::Verdict`]. An optional checker also has `is_told`, which says whether the history
+//! result from it. By convention, a checker's entry point is `check`, which returns a
+//! [`verdict::Verdict`]. An optional checker also has `is_recorded`, which says whether the history
 //! contains anything for it to check.
 
 pub mod acknowledged;

@@ -77,7 +77,7 @@ impl Jam {
     fn check_recordings(&mut self, listeners: [JoinProcess; 2], leader_lost_ns: i64) -> [Heard; 2] {
         let songs: Vec<_> =
             self.songs.iter().map(|path| read_song(path).expect("a song")).collect();
-        let judged = listeners.map(|listener| {
+        let checked = listeners.map(|listener| {
             let (user, wav, trace) =
                 (listener.user.clone(), listener.wav.clone(), listener.trace.clone());
             assert!(listener.leave().expect("left").success());
@@ -86,11 +86,11 @@ impl Jam {
             let text = std::fs::read_to_string(trace).expect("a trace");
             report::Listener::new(user, heard, Some(&text)).expect("a trace")
         });
-        let said = report(&judged, Some(leader_lost_ns));
+        let said = report(&checked, Some(leader_lost_ns));
         println!("{said}");
         let stalls = self.witness.take().expect("judged once").stop();
         println!("the machine itself stalled {} times", stalls.count());
-        for listener in &judged {
+        for listener in &checked {
             let mut faults = broken(&listener.heard, 0);
             faults.retain(|fault| !stalls.explain(fault.at_ns));
             assert_eq!(faults, [], "{}:\n{said}", listener.name);
@@ -105,7 +105,7 @@ impl Jam {
         // A stall excuses only the sample that it disturbed, never the whole run.
         let steady = together.max_ns < SKEW_MAX_NS || stalls.explain(together.max_at_ns);
         assert!(steady && together.p99_ns < SKEW_MAX_NS && together.apart <= 2, "{said}");
-        judged.map(|listener| listener.heard)
+        checked.map(|listener| listener.heard)
     }
 }
 

@@ -120,7 +120,7 @@ fn one(seed: u64) -> anyhow::Result<()> {
         site.step()?;
         let now_ms = site.elapsed().as_millis() as u64;
         let machine = &machines[director.below(3) as usize];
-        if machine.disk().is_dark() || director.one_in(1000) {
+        if machine.disk().is_powered_off() || director.one_in(1000) {
             site.cut_power(now_ms, machine.name());
             machine.power_up();
             site.heal(now_ms);
@@ -132,7 +132,7 @@ fn one(seed: u64) -> anyhow::Result<()> {
             start(&mut site, machine)?;
             writeln!(log.borrow_mut(), "{now_ms} kill {}", machine.name())?;
         } else if director.one_in(1000) {
-            machine.disk().light_fuse(1 + director.below(50));
+            machine.disk().cut_power_at_write(1 + director.below(50));
         } else if director.one_in(500) {
             match stopped.take() {
                 Some(fault) => site.heal(fault),

@@ -129,8 +129,8 @@ fn room_of(songs: &[String], start: SharedTime, seconds: u64) -> Result<(Room, S
     let cycles = ((seconds as f64 + MARGIN_SECS) / cycle_secs).ceil() as usize;
     for (index, entry) in entries.iter().cycle().take(cycles * entries.len()).enumerate() {
         let entry = Entry { id: EntryId(index as u64 + 1), ..entry.clone() };
-        room.fold(&next(EventKind::Enqueued { entry, before: None }))?;
+        room.apply(&next(EventKind::Enqueued { entry, before: None }))?;
     }
-    room.fold(&next(EventKind::Played))?;
+    room.apply(&next(EventKind::Played))?;
     Ok((room, files))
 }

@@ -62,7 +62,7 @@ const WORKER_THREADS: usize = 2;
 /// be written counts as a failure, even if the command has succeeded.
 fn run_command(commit: Option<&'static str>) -> ExitCode {
     #[cfg(feature = "planted")]
-    jam_proto::planted::Bug::plant_as_told();
+    jam_proto::planted::Bug::plant_from_env();
     let program = command_line::program(commit);
     command_line::complete_for_shell(&program);
 

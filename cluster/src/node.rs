@@ -33,7 +33,7 @@ use jam_engine::group::formation::GroupConfig;
 use jam_engine::group::shard::Group;
 use jam_engine::group::unique::evidence::Unfit;
 use jam_engine::net::credential::Credential;
-use jam_engine::net::send_budget::Lines;
+use jam_engine::net::send_budget::SendBudgets;
 use jam_engine::raft::addresses::Addresses;
 use jam_engine::raft::handle::Levels;
 use jam_world::system::{Signal, interrupts, terminations};
@@ -133,13 +133,15 @@ async fn run_until(
 
     let (stopping, stops) = watch::channel(false);
     let served = Served::default();
-    let lines = Arc::<Lines>::default();
+    let send_budgets = Arc::<SendBudgets>::default();
     let mut ports =
-        Ports::open(&world, &startup, &local, &served, &lines, &certificates, &stops).await?;
+        Ports::open(&world, &startup, &local, &served, &send_budgets, &certificates, &stops)
+            .await?;
     log_start(config);
     let _acme = acme::start(&world, startup.domain.clone(), &certificates);
 
-    let mut parts = Parts::new(config, credential, world, observer, clock_saver, lines, stops);
+    let mut parts =
+        Parts::new(config, credential, world, observer, clock_saver, send_budgets, stops);
     parts.lost_lines = lost_lines;
     parts.certificates = certificates;
     parts.is_founder = local.may_found();
@@ -153,9 +155,9 @@ async fn run_until(
     };
     let node = group.status().id;
     let cluster = group.cluster_id();
-    tracing::info!(node = config.place, raft_id = node, %cluster, "this node belongs to a cluster");
+    tracing::info!(node = config.node_id, raft_id = node, %cluster, "this node belongs to a cluster");
     // An empty folder may also replace a lost one, and is then no founder.
-    parts.is_founder &= node == config.place;
+    parts.is_founder &= node == config.node_id;
 
     let mut tasks = JoinSet::new();
     if let Some(node) = managed {
@@ -208,7 +210,7 @@ fn apply_startup(parts: &mut Parts, startup: &Startup, managed: Option<&ManagedN
     parts.eager_renditions = startup.eager_renditions;
 
     let fetcher = jam_fetch::Fetcher::new(&parts.world, &startup.allow_fetch);
-    parts.fetcher = fetcher.on_machine(&label(startup.config.place, managed));
+    parts.fetcher = fetcher.on_machine(&label(startup.config.node_id, managed));
     parts.music.clone_from(&startup.music);
     parts.added_music = startup.added_music.folders.clone();
     parts.oidc.clone_from(&startup.oidc);
@@ -223,7 +225,7 @@ pub fn check(config: &Config, world: &World) -> anyhow::Result<()> {
 fn log_start(config: &Config) {
     tracing::info!(
         version = env!("CARGO_PKG_VERSION"),
-        place = config.place,
+        node_id = config.node_id,
         listen = %config.listen,
         peer_listen = ?config.peer_listen,
         admin_listen = ?config.admin_listen,
@@ -275,7 +277,7 @@ fn credential(config: &Config) -> anyhow::Result<Credential> {
 
 fn group_config(config: &Config, credential: Credential) -> GroupConfig {
     GroupConfig {
-        place: config.place,
+        node_id: config.node_id,
         data: config.data.clone(),
         addresses: Addresses {
             clients: config.advertise.clone(),

@@ -15,11 +15,8 @@ impl FeatureLevel {
     /// hold a track, and lost tracks.
     pub const GUARDED: Self = Self(1);
     /// Limits the state that clients can create: the total weight of all rooms, and the length of
-    /// tags. Snapshots store a track's tags only once.
+    /// tags. Snapshots store a track's tags only once. A member may have a separate peer port.
     pub const BOUNDED: Self = Self(2);
-    /// Nodes have a separate peer port, which this name calls a door. The membership stores two
-    /// addresses for each node, and they may change.
-    pub const DOORS: Self = Self(2);
     /// A command applies to what its sender heard, even if it takes effect later. A pause stops
     /// whatever is playing by then, and a skip of an entry that was already skipped is reported as
     /// such.
@@ -38,7 +35,7 @@ impl FeatureLevel {
     /// An operator can hold the level where it is.
     pub const HOLD: Self = Self(9);
     /// The Raft id of a new node contains its node id: see [`crate::place`].
-    pub const PLACED: Self = Self(9);
+    pub const ENCODED_IDS: Self = Self(9);
     /// Guests can register, and can be evicted when idle. Invites expire by the wall clock. They
     /// also end with any ban, or when the unverified person who made them may no longer invite. A
     /// room counts as used when somebody joins it or it stops being personal.

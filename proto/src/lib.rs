@@ -6,9 +6,9 @@
 //!
 //! # A room
 //!
-//! A room is a function of its events. The leader validates a command with [`room::Room::judge`],
+//! A room is a function of its events. The leader validates a command with [`room::Room::validate`],
 //! which returns the resulting event or a rejection. Every node and client applies that event with
-//! [`room::Room::fold`]. What is playing at an instant is computed from the state, so no message
+//! [`room::Room::apply`]. What is playing at an instant is computed from the state, so no message
 //! has to arrive at the moment when a song begins.
 //!
 //! ```
@@ -46,8 +46,8 @@
 //! for (command, revision) in commands.iter().zip(2..) {
 //!     let ann = "ann".into();
 //!     let song = Some(Arc::new(song.clone()));
-//!     let kind = room.judge(command, &ann, song, at(1))?;
-//!     room.fold(&event(revision, 1, kind.expect("the command changes something")))?;
+//!     let kind = room.validate(command, &ann, song, at(1))?;
+//!     room.apply(&event(revision, 1, kind.expect("the command changes something")))?;
 //! }
 //!
 //! let sounding = room.at(at(4));
@@ -96,12 +96,12 @@ pub mod limits;
 pub mod live;
 mod live_sound;
 pub mod loudness;
+pub mod node_id;
 pub mod op_info;
 pub mod order;
 pub mod people;
 #[allow(missing_docs, reason = "it is public only for the node's crates")]
 pub mod phrase;
-pub mod place;
 #[cfg(feature = "planted")]
 pub mod planted;
 pub mod playing;

@@ -68,7 +68,7 @@ pub const FADES_MAX: usize = 4;
 pub const LEFT_OUT_MAX: usize = 16;
 /// The highest node id (the `--id` of a jamd, or its "place"). Higher Raft ids are assigned to
 /// replacement nodes, each only once.
-pub const PLACE_MAX: u64 = 99;
+pub const NODE_ID_MAX: u64 = 99;
 /// Accounts in a cluster.
 pub const ACCOUNTS_MAX: usize = 20_000;
 /// Guests in a cluster.

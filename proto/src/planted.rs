@@ -50,7 +50,7 @@ impl Bug {
     ///
     /// # Panics
     /// If no bug has that name.
-    pub fn plant_as_told() {
+    pub fn plant_from_env() {
         if let Ok(name) = std::env::var("JAM_PLANTED") {
             plant(&name).expect("JAM_PLANTED names a bug");
         }

@@ -1,7 +1,7 @@
 //! The state of a room, which is a pure function of its events and of time.
 //!
-//! A node validates a command against its copy of the room ([`Room::judge`]), turns an accepted
-//! command into an event, and applies that event ([`Room::fold`]). A client applies the same events
+//! A node validates a command against its copy of the room ([`Room::validate`]), turns an accepted
+//! command into an event, and applies that event ([`Room::apply`]). A client applies the same events
 //! with the same code, so both hold equal rooms, and both can compute what plays at any instant
 //! ([`Room::at`], [`Room::spans`]).
 //!
@@ -153,11 +153,11 @@ impl Room {
     ///
     /// An event that refers to something that does not exist still increments the revision, but
     /// makes no change of its own. Only a faulty node could send one.
-    pub fn fold(&mut self, event: &Event) -> Result<(), OutOfOrder> {
+    pub fn apply(&mut self, event: &Event) -> Result<(), OutOfOrder> {
         self.apply_with_turnover(event, &mut Turnover::default())
     }
 
-    /// Like [`Room::fold`], but also records the added and dropped entries in `turnover`.
+    /// Like [`Room::apply`], but also records the added and dropped entries in `turnover`.
     pub(crate) fn apply_with_turnover(
         &mut self,
         event: &Event,

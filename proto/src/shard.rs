@@ -219,7 +219,12 @@ impl Shard {
         };
         match &entry.op {
             Some(Op::RemoveNode(remove)) => {
-                self.core.rules.people.end_rights_of_node(self, remove.place, times, &mut applied);
+                self.core.rules.people.end_rights_of_node(
+                    self,
+                    remove.node_id,
+                    times,
+                    &mut applied,
+                );
             }
             Some(Op::People(_)) => self.hostings.forget_deleted(&self.core.people),
             _ => {}

@@ -19,4 +19,4 @@ pub use filter::{ClockFilter, Estimate, Probe};
 pub use map::{MapId, SharedMap};
 pub use playout::{Controller, DeviceClock, Steering};
 pub use slew::{Holdover, SlewedMap};
-pub use succession::{Doubt, Succession};
+pub use succession::{ErrorBound, Succession};

@@ -45,19 +45,19 @@ fn run_story(name: &str) {
     let path = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/stories").join(name);
     let script = std::fs::read_to_string(&path).unwrap();
     let mut world = World::default();
-    let mut told = String::new();
+    let mut reported = String::new();
     for line in script.lines().filter(|line| !line.starts_with("  ")) {
-        told.push_str(line);
-        told.push('\n');
+        reported.push_str(line);
+        reported.push('\n');
         if line.trim().is_empty() || line.starts_with('#') {
             continue;
         }
         for printed in world.step(line) {
-            told.push_str(&format!("  {printed}\n"));
+            reported.push_str(&format!("  {printed}\n"));
         }
         world.check(line);
     }
-    expect_file![path].assert_eq(&told);
+    expect_file![path].assert_eq(&reported);
 }
 
 macro_rules! stories {
@@ -74,9 +74,9 @@ macro_rules! stories {
                 .map(|file| file.unwrap().file_name().into_string().unwrap())
                 .collect();
             files.sort();
-            let mut told = vec![$(concat!(stringify!($name), ".txt")),*];
-            told.sort();
-            assert_eq!(files, told);
+            let mut reported = vec![$(concat!(stringify!($name), ".txt")),*];
+            reported.sort();
+            assert_eq!(files, reported);
         }
     };
 }

@@ -24,7 +24,7 @@ realtime_tests="binary(/^(browser|failover|sound)$/) | $(listed_filter realtime.
 process_tests="binary(/^(commands|nodes|system)$/) - ($journey_tests | $realtime_tests)"
 plan_tests='binary(=simulated) & test(/^(changes|departures|plans)::/) | binary(=sim_repeats) | binary(=parts) & test(/^time::/)'
 # Models, codecs and simulations, which only compute.
-computing='binary(/^(judge|media|model|rules|simulated|stories)$/) | package(jam-proto)'
+computing='binary(/^(checker|media|model|rules|simulated|stories)$/) | package(jam-proto)'
 compute_tests="($computing) - ($plan_tests | $realtime_tests)"
 unit_tests="not (binary(/^(commands|nodes|system)$/) | $realtime_tests | $plan_tests | $computing)"
 

@@ -23,12 +23,12 @@ const POSITION_STEP_NS: i64 = 25_000_000;
     after_help = "Example:\n  jam-ear --song docs/tunes/*.opus --heard ann.wav --heard bob.wav\n\nExit codes:\n  0    every promise held\n  1    a promise was broken\n  2    inconclusive\n  254  wrong usage\n  255  jam-ear itself failed"
 )]
 pub struct Cli {
-    /// What to judge.
+    /// What to check.
     #[command(flatten)]
     pub sound: Sound,
 }
 
-/// What to judge.
+/// What to check.
 #[derive(Debug, clap::Args)]
 pub struct Sound {
     /// The songs that may be heard

@@ -122,9 +122,10 @@ impl Report {
             ));
         }
 
-        if let Some(untold_ns) = trace.map(|trace| trace.untold_ns).filter(|ns| *ns > 0) {
-            let untold = millis(untold_ns);
-            self.broken.push(format!("{name}: its trace does not report {untold} of a silence"));
+        if let Some(unreported_ns) = trace.map(|trace| trace.unreported_ns).filter(|ns| *ns > 0) {
+            let unreported = millis(unreported_ns);
+            self.broken
+                .push(format!("{name}: its trace does not report {unreported} of a silence"));
         }
         match trace {
             Some(trace) if trace.compared == 0 => {

@@ -44,7 +44,8 @@ pub struct Agreement {
     /// The instant of the line that was furthest off, CLOCK_MONOTONIC.
     pub max_at_ns: i64,
     /// The longest part of one gap that the trace does not report.
-    pub untold_ns: i64,
+    #[serde(rename = "untold_ns")]
+    pub unreported_ns: i64,
     /// Underruns, by the trace.
     pub underruns: u64,
 }
@@ -100,7 +101,8 @@ pub struct TraceError {
 
 /// Compares a trace with the sound.
 pub fn agreement(heard: &Heard, trace: &str) -> Result<Agreement, TraceError> {
-    let mut found = Agreement { untold_ns: unreported_ns(heard, trace), ..Agreement::default() };
+    let mut found =
+        Agreement { unreported_ns: unreported_ns(heard, trace), ..Agreement::default() };
     let mut off = Vec::new();
     let count = trace.lines().count();
     for (number, text) in trace.lines().enumerate().filter(|(_, text)| !text.is_empty()) {

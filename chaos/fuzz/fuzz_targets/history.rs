@@ -3,7 +3,7 @@
 #![no_main]
 
 use jam_chaos::history::History;
-use jam_chaos::promises::all::{Bounds, judge};
+use jam_chaos::promises::all::{Bounds, check};
 use libfuzzer_sys::fuzz_target;
 
 fuzz_target!(|bytes: &[u8]| {
@@ -11,6 +11,6 @@ fuzz_target!(|bytes: &[u8]| {
     let mut written = Vec::new();
     history.write(&mut written).expect("into memory");
     assert_eq!(History::read(written.as_slice()).expect("just written"), history);
-    let judged = judge(&history, &Bounds::default());
-    judged.explain(&history);
+    let checked = check(&history, &Bounds::default());
+    checked.explain(&history);
 });

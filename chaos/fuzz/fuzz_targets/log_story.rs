@@ -29,7 +29,7 @@ fuzz_target!(|actions: Vec<Action>| {
             for event in events {
                 let event = Event::from_wire(&event.to_wire()).expect("what was made can be sent");
                 match followed.get_mut(code) {
-                    Some(room) => room.fold(&event).expect("events follow each other"),
+                    Some(room) => room.apply(&event).expect("events follow each other"),
                     None => {
                         drop(followed.insert(code.clone(), Room::begin(&event).expect("it begins")))
                     }
@@ -41,7 +41,7 @@ fuzz_target!(|actions: Vec<Action>| {
         assert_eq!(followed.get(code), Some(room));
         check_timeline(room, SharedTime(log.now()));
         check_timeline(room, room.last_effective());
-        assert!(shard.order_at(code, SharedTime(log.now())).is_some());
+        assert!(shard.orders().order_at(shard.view(), code, SharedTime(log.now())).is_some());
     }
     assert_eq!(Shard::from_wire(&shard.to_wire()).as_ref(), Ok(&shard));
 });

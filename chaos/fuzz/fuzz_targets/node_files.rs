@@ -12,7 +12,7 @@ fuzz_target!(|bytes: &[u8]| {
     let disk = Memory::default();
     disk.put("node/identity.json", bytes);
     if let Ok(folder) = Folder::open(&world(&disk), Path::new("node"), 1) {
-        assert_eq!(folder.identity().place, 1);
+        assert_eq!(folder.identity().node_id, 1);
     }
 
     for saved in [Saved::parse(bytes), Saved::parse_unchecked(bytes)].into_iter().flatten() {

@@ -24,14 +24,14 @@ fuzz_target!(|bytes: &[u8]| {
             continue;
         };
         event.revision.0 = room.revision().0.wrapping_add(1);
-        let _ = room.fold(&event);
+        let _ = room.apply(&event);
     }
     for now in instants {
         room.at(now);
         room.next_after(now, 3);
         room.queue_at(now);
         if let Ok(Ok(command)) = command.as_ref().map(Command::from_wire) {
-            let _ = room.judge(&command, &"ann".into(), None, now);
+            let _ = room.validate(&command, &"ann".into(), None, now);
         }
     }
 });

@@ -4,7 +4,7 @@
 use jam_engine::time::awake::Awake;
 use jam_engine::time::clock::NodeClock;
 use jam_engine::time::saved::Saved;
-use jam_proto::sync::{Doubt, Succession};
+use jam_proto::sync::{ErrorBound, Succession};
 use jam_proto::time::SharedTime;
 use jam_world::World;
 use libfuzzer_sys::arbitrary::{self, Arbitrary};
@@ -19,15 +19,15 @@ struct Input {
     epoch: u64,
     term: u64,
     since: i64,
-    doubt: (i64, i64),
+    error_bound: (i64, i64),
     /// The time since it was saved.
     passed_ns: u64,
 }
 
 fuzz_target!(|input: Input| {
-    let Input { raw_ns, ahead_ns, shared, drift, epoch, term, since, doubt, passed_ns } = input;
-    let doubt = Doubt::new(doubt.0, doubt.1);
-    let reference = Succession { epoch, term, since: SharedTime(since), doubt };
+    let Input { raw_ns, ahead_ns, shared, drift, epoch, term, since, error_bound, passed_ns } = input;
+    let error_bound = ErrorBound::new(error_bound.0, error_bound.1);
+    let reference = Succession { epoch, term, since: SharedTime(since), error_bound };
     let saved = Saved {
         boot_id: "boot".to_owned(),
         raw_ns,
@@ -36,8 +36,8 @@ fuzz_target!(|input: Input| {
         drift,
         set_raw_ns: raw_ns,
         epoch,
-        error_bound_ns: doubt.bound_ns,
-        drift_bound_ppb: doubt.drift_ppb,
+        error_bound_ns: error_bound.bound_ns,
+        drift_bound_ppb: error_bound.drift_ppb,
         term,
         reference: reference.into(),
         last_epoch: epoch,

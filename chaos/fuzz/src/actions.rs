@@ -43,7 +43,7 @@ pub enum Action {
     /// Pauses a room because nobody listens.
     Pause { room: u8, back: u8 },
     /// Gives a node id to a replacement node.
-    Replace { place: u64, holder: u64 },
+    Replace { node_id: u64, holder: u64 },
     /// The feature level rises to the highest.
     Raise,
     /// A change of the library, by a user or by a node.
@@ -168,8 +168,8 @@ impl Log {
                 let revision = revision(&room).wrapping_sub(u64::from(back % 2));
                 Op::PauseUnheard(PauseUnheard { room: room.as_str().to_owned(), revision })
             }
-            Action::Replace { place, holder } => {
-                Op::ReplaceNode(ReplaceNode { node: place, holder })
+            Action::Replace { node_id, holder } => {
+                Op::ReplaceNode(ReplaceNode { node: node_id, holder })
             }
             Action::Raise => Op::RaiseLevel(RaiseLevel { level: FeatureLevel::CURRENT.0 }),
             Action::Library { user, ref action } => {

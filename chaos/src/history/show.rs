@@ -99,7 +99,7 @@ impl fmt::Display for What {
             Self::Tried(attempt) => write!(out, "{attempt}"),
             Self::Login(number, step) => write!(out, "login {number}: {step:?}"),
 
-            Self::Damaged { place, what } => write!(out, "disk of n{place} damaged: {what}"),
+            Self::Damaged { node_id, what } => write!(out, "disk of n{node_id} damaged: {what}"),
             Self::Stalled { from_ns, until_ns } => {
                 let lasted_ms = (until_ns - from_ns) as f64 * 1e-6;
                 write!(out, "the machine stalled for {lasted_ms:.1} ms")
@@ -292,8 +292,8 @@ fn op_text(op: Option<&Op>) -> String {
         Some(Op::SetMachineKey(key)) => format!("node {} has an authority", key.node),
         Some(Op::SetHosting(hosting)) => format!("node {} plays {}", hosting.node, hosting.room),
         Some(Op::HoldLevel(hold)) => format!("the feature level is held: {}", hold.is_held),
-        Some(Op::AddNode(add)) => format!("node id {} is added", add.place),
-        Some(Op::RemoveNode(remove)) => format!("node id {} is removed", remove.place),
+        Some(Op::AddNode(add)) => format!("node id {} is added", add.node_id),
+        Some(Op::RemoveNode(remove)) => format!("node id {} is removed", remove.node_id),
         None => "nothing".to_owned(),
     }
 }

@@ -56,7 +56,7 @@ pub(crate) fn command_name(kind: &Kind) -> &'static str {
 /// The voters of a membership entry in the log.
 pub(crate) struct Voting {
     /// Maps each node id to the Raft id of its voter.
-    pub places: BTreeMap<u64, u64>,
+    pub node_ids: BTreeMap<u64, u64>,
     /// The number of voter sets. There are two during a membership change.
     pub sets: usize,
 }
@@ -68,8 +68,8 @@ impl Voting {
         let (voters, _) = text.strip_prefix("{voters:[")?.split_once("], learners:[")?;
         let is_not_digit = |letter: char| !letter.is_ascii_digit();
 
-        // Each voter's Raft id precedes this marker, and its node id follows `place: `.
-        let places = voters.match_indices(":PeerNode {").map(|(at, _)| {
+        // Each voter's Raft id precedes this marker, and its node id follows `node_id: `.
+        let node_ids = voters.match_indices(":PeerNode {").map(|(at, _)| {
             let (before, after) = voters.split_at(at);
             let raft_id: u64 = before.rsplit(is_not_digit).next()?.parse().ok()?;
             let (_, rest) = after.split_once("place: ")?;
@@ -78,7 +78,7 @@ impl Voting {
         });
 
         Some(Self {
-            places: places.collect::<Option<_>>()?,
+            node_ids: node_ids.collect::<Option<_>>()?,
             sets: voters.matches("},{").count() + 1,
         })
     }
@@ -86,11 +86,11 @@ impl Voting {
 
 /// Describes a membership in a few words.
 pub(super) fn members_text(text: &str) -> String {
-    let Some(Voting { places, sets }) = Voting::read(text) else {
+    let Some(Voting { node_ids, sets }) = Voting::read(text) else {
         return "members that can't be read".to_owned();
     };
 
-    let voters = places.iter().map(|(node_id, node)| {
+    let voters = node_ids.iter().map(|(node_id, node)| {
         if node_id == node {
             format!("node {node}")
         } else {
@@ -124,8 +124,8 @@ mod tests {
 
     #[test]
     fn voters_are_named_with_their_node_ids() {
-        let node = |id: u64, place: u64| {
-            format!("{id}:PeerNode {{ addresses: x, place: {place}, incarnation: y }}")
+        let node = |id: u64, node_id: u64| {
+            format!("{id}:PeerNode {{ addresses: x, place: {node_id}, incarnation: y }}")
         };
         let text = format!("{{voters:[{{{},{}}}], learners:[]}}", node(1, 1), node(101, 2));
         assert_eq!(members_text(&text), "the voters are node 1, node 101 for node id 2");

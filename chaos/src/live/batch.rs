@@ -66,16 +66,16 @@ impl Soak {
 
             let schedule = Schedule::of(scenario, seed);
             let again = format!("jam-chaos run {} --seed {seed}", scenario.name);
-            let (judgement, dir) = perform(&schedule, &again, &self.keep, Progress::Hidden)?;
-            totals.count(&schedule, &judgement);
+            let (assessment, dir) = perform(&schedule, &again, &self.keep, Progress::Hidden)?;
+            totals.count(&schedule, &assessment);
             totals.write(&self.keep.join("totals.json"))?;
 
-            output.say(format_args!("{} {seed}: {}", scenario.name, judgement.word()));
+            output.say(format_args!("{} {seed}: {}", scenario.name, assessment.word()));
             output.result_of(&dir)?;
 
-            let is_broken = judgement.outcome == Outcome::Broken;
+            let is_broken = assessment.outcome == Outcome::Broken;
             if is_broken {
-                output.say(&judgement.explained);
+                output.say(&assessment.explained);
                 output.say(format_args!("again: {again}"));
             }
             if !is_broken || totals.broken > self.kept_max {
@@ -139,9 +139,9 @@ impl Shrink {
     fn breaks(&self, schedule: &Schedule) -> anyhow::Result<bool> {
         for _ in 0..self.tries {
             let again = "";
-            let (judgement, dir) = perform(schedule, again, &self.keep, Progress::Hidden)?;
+            let (assessment, dir) = perform(schedule, again, &self.keep, Progress::Hidden)?;
             fs::remove_dir_all(&dir).with_context(|| format!("can't remove {}", dir.display()))?;
-            if judgement.outcome == Outcome::Broken {
+            if assessment.outcome == Outcome::Broken {
                 return Ok(true);
             }
         }

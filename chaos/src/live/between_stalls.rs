@@ -48,8 +48,8 @@ pub(super) fn compare_trace(
 
     // The silences and underruns remain those of the whole trace.
     let between_stalls = agreement(&listener.heard, &lines)?;
-    if let Some(Agreement { untold_ns, underruns, .. }) = listener.trace {
-        listener.trace = Some(Agreement { untold_ns, underruns, ..between_stalls });
+    if let Some(Agreement { unreported_ns, underruns, .. }) = listener.trace {
+        listener.trace = Some(Agreement { unreported_ns, underruns, ..between_stalls });
     }
     Ok(())
 }

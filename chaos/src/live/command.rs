@@ -16,7 +16,7 @@ use super::machine::tidy::tidy_orphans;
 use super::perform::perform;
 use super::scenario::Scenario;
 use super::schedule::Schedule;
-use super::verdict::{Judgement, judge};
+use super::verdict::{Assessment, check};
 use super::{EXIT_SUCCESS, household, wifi};
 use crate::history::History;
 use crate::history::output::{Output, WrongUsage, wrong_usage};
@@ -122,10 +122,10 @@ impl Run {
         }
 
         let again = self.repeat_command(seed);
-        let (judgement, dir) = perform(&schedule, &again, &self.keep, output.into())?;
-        print_result(output, &judgement, &dir)?;
+        let (assessment, dir) = perform(&schedule, &again, &self.keep, output.into())?;
+        print_result(output, &assessment, &dir)?;
         output.say(format_args!("again: {again}"));
-        Ok(judgement.outcome.exit_code())
+        Ok(assessment.outcome.exit_code())
     }
 
     /// Runs one of the scenarios that are written in code and have no schedule.
@@ -182,9 +182,9 @@ impl Replay {
         let again = format!("jam-chaos replay {}", self.schedule.display());
         output.say(&schedule);
 
-        let (judgement, dir) = perform(&schedule, &again, &self.keep, output.into())?;
-        print_result(output, &judgement, &dir)?;
-        Ok(judgement.outcome.exit_code())
+        let (assessment, dir) = perform(&schedule, &again, &self.keep, output.into())?;
+        print_result(output, &assessment, &dir)?;
+        Ok(assessment.outcome.exit_code())
     }
 }
 
@@ -210,17 +210,17 @@ impl Check {
             }
         };
 
-        let judgement = judge(&schedule, facts, &history);
-        judgement.write(&self.dir, &history)?;
-        print_result(output, &judgement, &self.dir)?;
-        Ok(judgement.outcome.exit_code())
+        let assessment = check(&schedule, facts, &history);
+        assessment.write(&self.dir, &history)?;
+        print_result(output, &assessment, &self.dir)?;
+        Ok(assessment.outcome.exit_code())
     }
 }
 
 /// Prints the result of the run whose files are in `dir`.
-fn print_result(output: Output, judgement: &Judgement, dir: &Path) -> anyhow::Result<()> {
-    output.say(&judgement.explained);
-    output.say(format_args!("{}: {}", judgement.word(), dir.join("report.html").display()));
+fn print_result(output: Output, assessment: &Assessment, dir: &Path) -> anyhow::Result<()> {
+    output.say(&assessment.explained);
+    output.say(format_args!("{}: {}", assessment.word(), dir.join("report.html").display()));
     output.result_of(dir)
 }
 

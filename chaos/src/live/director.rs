@@ -306,7 +306,7 @@ impl Director {
             FaultKind::Stop { .. } => managed.thaw(number)?,
             FaultKind::DiskFull { .. } => {
                 if let Some(volume) = &managed.volume
-                    && !managed.is_dark
+                    && !managed.is_powered_off
                 {
                     volume.drain()?;
                 }
@@ -317,7 +317,7 @@ impl Director {
                     tracer.detach()?;
                 }
                 // A file system that was shut down can be remounted only when no process uses it.
-                if matches!(kind, FaultKind::DiskError { .. }) && managed.is_dark {
+                if matches!(kind, FaultKind::DiskError { .. }) && managed.is_powered_off {
                     managed.kill(Stop::Crash)?;
                 }
             }

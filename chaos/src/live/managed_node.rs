@@ -66,7 +66,7 @@ pub struct ManagedNode {
     /// The numbers of the faults that keep it down.
     pub down: BTreeSet<usize>,
     /// Whether its volume is shut down by a power cut or a disk error, and must be remounted.
-    pub is_dark: bool,
+    pub is_powered_off: bool,
     /// Its paused process, with the numbers of the faults that keep it paused.
     pub frozen: Option<(Frozen, BTreeSet<usize>)>,
     /// The attached strace, with the number of the fault that attached it.
@@ -118,7 +118,7 @@ impl ManagedNode {
             disk: 0,
             ends: Vec::new(),
             down: BTreeSet::new(),
-            is_dark: false,
+            is_powered_off: false,
             frozen: None,
             tracer: None,
         };
@@ -167,11 +167,11 @@ impl ManagedNode {
         if self.child.is_some() {
             return Ok(());
         }
-        if self.is_dark
+        if self.is_powered_off
             && let Some(volume) = &self.volume
         {
             volume.remount(UMOUNT_TIMEOUT)?;
-            self.is_dark = false;
+            self.is_powered_off = false;
         }
 
         self.incarnation += 1;
@@ -252,9 +252,9 @@ impl ManagedNode {
     pub fn cut_power(&mut self) -> anyhow::Result<()> {
         let volume =
             self.volume.as_ref().context("a power loss needs nodes with their own disks")?;
-        if !self.is_dark {
+        if !self.is_powered_off {
             volume.cut_power()?;
-            self.is_dark = true;
+            self.is_powered_off = true;
         }
         self.kill(Stop::Power)
     }
@@ -271,9 +271,9 @@ impl ManagedNode {
 
         match self.volume.take() {
             Some(volume) => {
-                if self.is_dark {
+                if self.is_powered_off {
                     volume.remount(UMOUNT_TIMEOUT)?;
-                    self.is_dark = false;
+                    self.is_powered_off = false;
                 }
                 volume.remove()?;
                 self.new_volume()

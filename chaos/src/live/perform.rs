@@ -15,7 +15,7 @@ use super::machine::tidy::tidy_orphans;
 use super::run::{Measured, Ran, run_with_figures};
 use super::schedule::Schedule;
 use super::under_attack;
-use super::verdict::{Judgement, judge};
+use super::verdict::{Assessment, check};
 use crate::history::output::{Output, print_line};
 use crate::report::{self, Facts};
 
@@ -42,7 +42,7 @@ pub(super) fn perform(
     again: &str,
     keep: &Path,
     progress: Progress,
-) -> anyhow::Result<(Judgement, PathBuf)> {
+) -> anyhow::Result<(Assessment, PathBuf)> {
     for line in tidy_orphans(&folder()?) {
         eprintln!("cleaned up after an earlier run: {line}");
     }
@@ -74,7 +74,7 @@ pub(super) fn perform(
         versions: vec![("jam".to_owned(), env!("CARGO_PKG_VERSION").to_owned())],
         links: links(&dir),
         could_not: Vec::new(),
-        untold: Vec::new(),
+        unreported: Vec::new(),
         figures: figures(&history, heard.as_ref(), stalls, &scenario.budget),
     };
 
@@ -82,17 +82,17 @@ pub(super) fn perform(
     let attacks =
         under_attack::measure_with(&history, &attacked, &contention, &scenario.budget, is_calm);
     facts.figures.extend(attacks.figures.into_iter().chain(guest_figures));
-    facts.untold = attacks.untold;
+    facts.unreported = attacks.unreported;
     if !is_calm {
-        facts.untold.push("stalls of the machine cover over half of the run".to_owned());
+        facts.unreported.push("stalls of the machine cover over half of the run".to_owned());
     }
     // JSON can't represent NaN or infinity.
     facts.figures.retain(|figure| figure.value.is_finite());
     fs::write(dir.join("facts.json"), serde_json::to_vec_pretty(&facts)?)?;
 
-    let judgement = judge(schedule, facts, &history);
-    judgement.write(&dir, &history)?;
-    Ok((judgement, dir))
+    let assessment = check(schedule, facts, &history);
+    assessment.write(&dir, &history)?;
+    Ok((assessment, dir))
 }
 
 /// Runs a schedule, and fails if Ctrl-C is pressed before it ends.

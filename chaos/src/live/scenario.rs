@@ -98,8 +98,8 @@ pub struct Cluster {
     /// The value of `jamd --election-ms`.
     pub election_ms: String,
     /// Whether nodes reach each other on a separate peer port (`jamd --peer-listen`).
-    pub peer_door: bool,
-    /// Whether nodes and clients use TLS. It requires `peer_door`.
+    pub peer_port: bool,
+    /// Whether nodes and clients use TLS. It requires `peer_port`.
     pub tls: bool,
     /// What each node runs until it is upgraded.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -125,7 +125,7 @@ impl Default for Cluster {
             keep_entries: 100,
             heartbeat_ms: 60,
             election_ms: "250..400".into(),
-            peer_door: false,
+            peer_port: false,
             tls: false,
             older: None,
         }
@@ -294,8 +294,8 @@ impl Scenario {
         ensure!((1..=3600).contains(&self.secs), "secs must be 1 to 3600");
         ensure!(self.every_ms >= 100, "every_ms must be 100 or more");
 
-        let Cluster { tls, peer_door, .. } = self.cluster;
-        ensure!(!tls || peer_door, "[cluster] tls needs peer_door = true");
+        let Cluster { tls, peer_port, .. } = self.cluster;
+        ensure!(!tls || peer_port, "[cluster] tls needs peer_port = true");
         ensure!(
             !self.load.backups || !(tls || self.load.people),
             "[load] backups works with neither people nor tls"

@@ -87,9 +87,9 @@ impl Selftest {
                 let schedule =
                     Schedule { planted: Some((*bug).to_owned()), ..Schedule::of(&scenario, seed) };
                 let again = "";
-                let (judgement, _) = perform(&schedule, again, &self.keep, Progress::Hidden)?;
-                if judgement.judged.violates(checker) {
-                    found = Some((seed, judgement.word()));
+                let (assessment, _) = perform(&schedule, again, &self.keep, Progress::Hidden)?;
+                if assessment.checked.violates(checker) {
+                    found = Some((seed, assessment.word()));
                     break;
                 }
             }

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use anyhow::Context;
-use jam_api::server::STRANGERS_PER_ADDRESS;
+use jam_api::server::UNAUTHENTICATED_PER_ADDRESS;
 use jam_audio::clocks::ClockPair;
 use jam_proto::ids::RoomCode;
 use jam_world::World;
@@ -192,8 +192,8 @@ pub async fn populate(
 fn create_mesh(schedule: &Schedule) -> anyhow::Result<ProxyMesh> {
     let cluster = &schedule.scenario.cluster;
     let nodes = schedule.scenario.members() as usize;
-    let mut ports = free_ports(if cluster.peer_door { 2 * nodes } else { nodes })?;
-    let peer_ports = cluster.peer_door.then(|| ports.split_off(nodes));
+    let mut ports = free_ports(if cluster.peer_port { 2 * nodes } else { nodes })?;
+    let peer_ports = cluster.peer_port.then(|| ports.split_off(nodes));
     Ok(ProxyMesh::new(schedule.seed, ports, peer_ports))
 }
 
@@ -371,12 +371,12 @@ fn node_flags(schedule: &Schedule, node_id: u64, mesh: &ProxyMesh, detours: Stri
         ("--heartbeat-ms", cluster.heartbeat_ms.to_string()),
         ("--election-ms", cluster.election_ms.clone()),
     ];
-    if cluster.peer_door {
+    if cluster.peer_port {
         flags.push(("--peer-listen", mesh.peer_address(node_id)));
     }
     // The party must get in even where an operator limits unauthenticated connections per address.
     if super::guests::are_wanted(&schedule.scenario) {
-        flags.push(("--strangers-per-address", STRANGERS_PER_ADDRESS.to_string()));
+        flags.push(("--strangers-per-address", UNAUTHENTICATED_PER_ADDRESS.to_string()));
     }
 
     flags.into_iter().flat_map(|(flag, value)| [flag.to_owned(), value]).collect()

@@ -8,7 +8,7 @@ use anyhow::Context;
 use serde::Serialize;
 
 use super::schedule::Schedule;
-use super::verdict::Judgement;
+use super::verdict::Assessment;
 use crate::report::Outcome;
 
 /// Sums over runs.
@@ -32,23 +32,23 @@ pub struct Totals {
 
 impl Totals {
     /// Counts a run.
-    pub fn count(&mut self, schedule: &Schedule, judgement: &Judgement) {
+    pub fn count(&mut self, schedule: &Schedule, assessment: &Assessment) {
         self.runs += 1;
-        match judgement.outcome {
+        match assessment.outcome {
             Outcome::Broken => self.broken += 1,
             Outcome::Inconclusive => self.inconclusive += 1,
             Outcome::Held => {}
         }
-        self.seconds += judgement.facts.seconds;
+        self.seconds += assessment.facts.seconds;
 
-        let figures = judgement.facts.figures.iter();
+        let figures = assessment.facts.figures.iter();
         let acknowledged = figures.filter(|figure| figure.name == super::figures::ACKNOWLEDGED);
         self.acknowledged += acknowledged.map(|figure| figure.value as u64).sum::<u64>();
 
         for fault in &schedule.faults {
             *self.faults.entry(fault.what.name()).or_default() += 1;
         }
-        for (name, count) in judgement.judged.counters.iter() {
+        for (name, count) in assessment.checked.counters.iter() {
             *self.reached.entry(name.to_owned()).or_default() += count;
         }
     }

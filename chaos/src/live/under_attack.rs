@@ -33,7 +33,7 @@ pub struct UnderAttack {
     /// The figures, with their budgets.
     pub figures: Vec<Figure>,
     /// One sentence for each thing that could not be checked.
-    pub untold: Vec<String>,
+    pub unreported: Vec<String>,
 }
 
 /// A request of a well-behaved client.
@@ -85,7 +85,7 @@ pub(super) fn measure_with(
     let noise = Noise::new(&requests, attacked, contention);
     let unknown = Contention::default();
     if !is_calm {
-        results.untold.push("the machine stalled, so no times are checked".to_owned());
+        results.unreported.push("the machine stalled, so no times are checked".to_owned());
     }
 
     for (index, stretch) in attacked.iter().enumerate() {
@@ -104,7 +104,7 @@ pub(super) fn measure_with(
         let control = attacked[index..].iter().find(|later| later.attack == Attack::Burn);
         let control_p99_ms = control.and_then(|control| p99_ms(&requests, control));
         if control_p99_ms.is_none() {
-            results.untold.push(format!("there is no control to compare {name} with"));
+            results.unreported.push(format!("there is no control to compare {name} with"));
         }
 
         let mut limit = None;
@@ -113,7 +113,7 @@ pub(super) fn measure_with(
                 if is_calm { noise.doubt(stretch, contention, control_p99_ms) } else { None };
             let is_checked = is_calm && doubt.is_none();
             limit = Some(Limit { max: control_p99_ms * SLOWDOWN_MAX, is_checked });
-            results.untold.extend(doubt.map(|why| format!("the latency during {name} {why}")));
+            results.unreported.extend(doubt.map(|why| format!("the latency during {name} {why}")));
         }
 
         results.add_latency(&name, &requests, stretch, limit);
@@ -135,7 +135,8 @@ impl UnderAttack {
         }
 
         if stretch.peak_kib == 0 {
-            self.untold.push(format!("nobody saw how much memory the nodes took during {name}"));
+            self.unreported
+                .push(format!("nobody saw how much memory the nodes took during {name}"));
         } else {
             let mib = stretch.peak_kib as f64 / 1024.0;
             let limit = Limit { max: budget.node_mib as f64, is_checked: true };
@@ -157,7 +158,8 @@ impl UnderAttack {
         let percent = contention.others_share * 100.0;
         self.add_figure(format!("load of other programs in {name}"), percent, "%", None);
         if contention.is_busy() {
-            self.untold.push(format!("other programs took {percent:.0}% of the CPU during {name}"));
+            self.unreported
+                .push(format!("other programs took {percent:.0}% of the CPU during {name}"));
         }
     }
 
@@ -171,7 +173,9 @@ impl UnderAttack {
     ) {
         match p99_ms(requests, stretch) {
             Some(p99) => self.add_figure(format!("requests during {name}, p99"), p99, "ms", limit),
-            None => self.untold.push(format!("fewer than {REQUESTS_MIN} requests during {name}")),
+            None => {
+                self.unreported.push(format!("fewer than {REQUESTS_MIN} requests during {name}"))
+            }
         }
     }
 
@@ -185,13 +189,13 @@ impl UnderAttack {
         is_calm: bool,
     ) {
         let Some(recovery_ns) = time_to_first_answer_ns(requests, stretch.until_ns) else {
-            self.untold.push(format!("nothing was answered after {name}"));
+            self.unreported.push(format!("nothing was answered after {name}"));
             return;
         };
 
         let deadline_ns = stretch.until_ns + RECOVERY_MAX_NS;
         if recovery_ns > RECOVERY_MAX_NS && stalls.overlap(stretch.until_ns, deadline_ns) {
-            self.untold.push(format!("the machine stalled right after {name}"));
+            self.unreported.push(format!("the machine stalled right after {name}"));
             return;
         }
 
@@ -217,7 +221,8 @@ impl UnderAttack {
                 self.add_figure(figure, lead_ms, "ms", Some(limit));
             }
             None if stretch.attack == Attack::Liars => {
-                self.untold.push("nothing changed in the room that liars listened to".to_owned());
+                self.unreported
+                    .push("nothing changed in the room that liars listened to".to_owned());
             }
             None => {}
         }

@@ -8,17 +8,17 @@ use anyhow::Context;
 
 use super::schedule::Schedule;
 use crate::history::History;
-use crate::promises::all::{Bounds, Judged, judge as judge_all};
+use crate::promises::all::{Bounds, Checked, check as check_all};
 use crate::promises::sometimes::MUSIC_HEARD;
 use crate::promises::verdict::Verdict;
 use crate::report::{self, Facts, Outcome};
 
 /// The checked result of a run.
-pub struct Judgement {
+pub struct Assessment {
     /// The facts that the report shows beside the history.
     pub facts: Facts,
     /// The verdict on each promise.
-    pub judged: Judged,
+    pub checked: Checked,
     /// The overall outcome.
     pub outcome: Outcome,
     /// The verdicts as text for people.
@@ -26,7 +26,7 @@ pub struct Judgement {
 }
 
 /// Runs all checkers on the history of a run.
-pub fn judge(schedule: &Schedule, facts: Facts, history: &History) -> Judgement {
+pub fn check(schedule: &Schedule, facts: Facts, history: &History) -> Assessment {
     let budget = &schedule.scenario.budget;
     let mut bounds = Bounds::default();
     bounds.progress.acknowledged_ns = budget.acknowledged_ms as i64 * 1_000_000;
@@ -34,7 +34,7 @@ pub fn judge(schedule: &Schedule, facts: Facts, history: &History) -> Judgement 
     bounds.shared_time.back_ns = budget.time_back_ms as i64 * 1_000_000;
     bounds.shared_time.ahead_ns = budget.time_ahead_ms as i64 * 1_000_000;
     bounds.shared_time.bumps_max = budget.bumps_max.unwrap_or(u64::MAX);
-    let mut judged = judge_all(history, &bounds);
+    let mut checked = check_all(history, &bounds);
 
     let mut wants: Vec<&str> = schedule.scenario.wants.iter().map(String::as_str).collect();
     // The party has figures with budgets instead of a counter.
@@ -42,28 +42,28 @@ pub fn judge(schedule: &Schedule, facts: Facts, history: &History) -> Judgement 
     if facts.listeners > 0 {
         wants.push(MUSIC_HEARD);
     }
-    judged.promises.push(crate::promises::all::Judgement {
+    checked.promises.push(crate::promises::all::Assessment {
         promise: "sometimes",
-        verdict: judged.counters.judge(&wants),
+        verdict: checked.counters.check(&wants),
     });
 
-    let mut explained = judged.explain(history);
-    for (name, count) in judged.counters.iter() {
+    let mut explained = checked.explain(history);
+    for (name, count) in checked.counters.iter() {
         explained += &format!("reached: {name} {count}\n");
     }
-    for what in &facts.untold {
+    for what in &facts.unreported {
         explained += &format!("inconclusive: {what}\n");
     }
 
-    let outcome = Outcome::of(&facts, &judged);
-    Judgement { facts, judged, outcome, explained }
+    let outcome = Outcome::of(&facts, &checked);
+    Assessment { facts, checked, outcome, explained }
 }
 
-impl Judgement {
+impl Assessment {
     /// A one-line summary: the outcome, and the promises and figures that caused it.
     pub fn word(&self) -> String {
         let promises_where = |is_wanted: fn(&Verdict) -> bool| -> Vec<&str> {
-            let wanted = self.judged.promises.iter().filter(|checked| is_wanted(&checked.verdict));
+            let wanted = self.checked.promises.iter().filter(|checked| is_wanted(&checked.verdict));
             wanted.map(|checked| checked.promise).collect()
         };
 
@@ -77,7 +77,7 @@ impl Judgement {
             }
             Outcome::Inconclusive => {
                 let mut causes = promises_where(|verdict| !verdict.is_held());
-                causes.extend(self.facts.untold.iter().map(String::as_str));
+                causes.extend(self.facts.unreported.iter().map(String::as_str));
                 format!("inconclusive: {}", causes.join(", "))
             }
         }
@@ -88,13 +88,13 @@ impl Judgement {
     /// # Errors
     /// If the disk fails.
     pub fn write(&self, dir: &Path, history: &History) -> anyhow::Result<()> {
-        let Self { facts, judged, .. } = self;
-        let result = serde_json::to_string_pretty(&report::result(facts, history, judged))?;
+        let Self { facts, checked, .. } = self;
+        let result = serde_json::to_string_pretty(&report::result(facts, history, checked))?;
 
         for (name, text) in [
-            ("report.html", report::html(facts, history, judged)),
+            ("report.html", report::html(facts, history, checked)),
             ("result.json", result + "\n"),
-            ("junit.xml", report::junit(facts, history, judged)?),
+            ("junit.xml", report::junit(facts, history, checked)?),
         ] {
             let path = dir.join(name);
             fs::write(&path, text).with_context(|| format!("can't write {}", path.display()))?;

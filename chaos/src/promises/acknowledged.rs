@@ -21,7 +21,7 @@ use crate::harness::attack::SESSION_MARK;
 use crate::history::{Answer, Hex, History, Request, reply_text};
 
 /// Checks a history. `replay` must be the replay of the same history.
-pub fn judge(history: &History, replay: &Replay<'_>) -> Verdict {
+pub fn check(history: &History, replay: &Replay<'_>) -> Verdict {
     let mut findings = Findings::default();
     let operations = operations(history);
     let log = Log::of(replay);
@@ -295,7 +295,7 @@ mod tests {
     use crate::history::What;
 
     fn verdict(story: &Story) -> Verdict {
-        judge(&story.history, &Replay::of(&story.history))
+        check(&story.history, &Replay::of(&story.history))
     }
 
     fn enqueue() -> Command {
@@ -384,7 +384,7 @@ mod tests {
         story.answer(again, reply_answer(&reply));
         let mut replay = Replay::of(&story.history);
         replay.repeat_effects();
-        judge(&story.history, &replay).assert_broken("was applied twice, at log index 7 and at 8");
+        check(&story.history, &replay).assert_broken("was applied twice, at log index 7 and at 8");
     }
 
     #[test]

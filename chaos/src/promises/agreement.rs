@@ -8,7 +8,7 @@ use super::verdict::{Findings, Verdict};
 use crate::history::{Digest, Entry, History, What};
 
 /// Checks a history. `replay` must be the replay of the same history.
-pub fn judge(history: &History, replay: &Replay<'_>) -> Verdict {
+pub fn check(history: &History, replay: &Replay<'_>) -> Verdict {
     let mut findings = Findings::default();
     check_entries_unchanged(history, replay, &mut findings);
     check_terms_never_fall(replay, &mut findings);
@@ -188,7 +188,7 @@ mod tests {
     use crate::history::{Record, TimeSample};
 
     fn verdict(story: &Story) -> Verdict {
-        judge(&story.history, &Replay::of(&story.history))
+        check(&story.history, &Replay::of(&story.history))
     }
 
     fn change(story: &mut Story, mut edit: impl FnMut(&mut Record) -> bool) {

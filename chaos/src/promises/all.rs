@@ -29,16 +29,16 @@ pub struct Bounds {
 
 /// The results of all checkers for one run.
 #[derive(Clone, Debug, Serialize)]
-pub struct Judged {
+pub struct Checked {
     /// The verdict of each checker.
-    pub promises: Vec<Judgement>,
+    pub promises: Vec<Assessment>,
     /// How often the run reached each situation of interest.
     pub counters: Counters,
 }
 
 /// The verdict on one promise.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct Judgement {
+pub struct Assessment {
     /// The name of the promise, which is also the name of its checker's file.
     pub promise: &'static str,
     /// Whether the promise held.
@@ -49,60 +49,60 @@ pub struct Judgement {
 const CONTEXT_RECORDS: usize = 4;
 
 /// Runs every checker that applies to the history.
-pub fn judge(history: &History, bounds: &Bounds) -> Judged {
+pub fn check(history: &History, bounds: &Bounds) -> Checked {
     let replay = Replay::of(history);
     let mut promises = vec![
-        Judgement { promise: "agreement", verdict: agreement::judge(history, &replay) },
-        Judgement { promise: "acknowledged", verdict: acknowledged::judge(history, &replay) },
-        Judgement { promise: "order", verdict: order::judge(history, &replay) },
-        Judgement { promise: "linearizable", verdict: linearizable::judge(history, &replay) },
-        Judgement { promise: "standing", verdict: standing::judge(history) },
-        Judgement { promise: "streams", verdict: streams::judge(history, &replay) },
-        Judgement {
+        Assessment { promise: "agreement", verdict: agreement::check(history, &replay) },
+        Assessment { promise: "acknowledged", verdict: acknowledged::check(history, &replay) },
+        Assessment { promise: "order", verdict: order::check(history, &replay) },
+        Assessment { promise: "linearizable", verdict: linearizable::check(history, &replay) },
+        Assessment { promise: "standing", verdict: standing::check(history) },
+        Assessment { promise: "streams", verdict: streams::check(history, &replay) },
+        Assessment {
             promise: "shared_time",
-            verdict: shared_time::judge(history, &replay, &bounds.shared_time),
+            verdict: shared_time::check(history, &replay, &bounds.shared_time),
         },
-        Judgement {
+        Assessment {
             promise: "hearing",
-            verdict: hearing::judge(history, &replay, &bounds.hearing),
+            verdict: hearing::check(history, &replay, &bounds.hearing),
         },
-        Judgement {
+        Assessment {
             promise: "progress",
-            verdict: progress::judge(history, &replay, &bounds.progress),
+            verdict: progress::check(history, &replay, &bounds.progress),
         },
-        Judgement {
+        Assessment {
             promise: "voting",
-            verdict: voting::judge(history, bounds.progress.together_ns),
+            verdict: voting::check(history, bounds.progress.together_ns),
         },
     ];
 
     // The other checkers run only if the history has records for them.
-    if freshness::is_told(history) {
-        let verdict = freshness::judge(history, &replay, &bounds.freshness);
-        promises.push(Judgement { promise: "freshness", verdict });
+    if freshness::is_recorded(history) {
+        let verdict = freshness::check(history, &replay, &bounds.freshness);
+        promises.push(Assessment { promise: "freshness", verdict });
     }
-    if songs::is_told(history) {
-        promises.push(Judgement { promise: "songs", verdict: songs::judge(history) });
+    if songs::is_recorded(history) {
+        promises.push(Assessment { promise: "songs", verdict: songs::check(history) });
     }
-    if let Some(verdict) = copies::judge(history) {
-        promises.push(Judgement { promise: "copies", verdict });
+    if let Some(verdict) = copies::check(history) {
+        promises.push(Assessment { promise: "copies", verdict });
     }
-    if backups::is_told(history) {
-        promises.push(Judgement { promise: "backups", verdict: backups::judge(history, &replay) });
+    if backups::is_recorded(history) {
+        promises.push(Assessment { promise: "backups", verdict: backups::check(history, &replay) });
     }
-    if logins::is_told(history) {
-        promises.push(Judgement { promise: "logins", verdict: logins::judge(history) });
+    if logins::is_recorded(history) {
+        promises.push(Assessment { promise: "logins", verdict: logins::check(history) });
     }
 
-    if library::is_told(history) {
-        promises.push(Judgement { promise: "library", verdict: library::judge(history, &replay) });
+    if library::is_recorded(history) {
+        promises.push(Assessment { promise: "library", verdict: library::check(history, &replay) });
     }
-    if play_order::is_told(history) {
-        let verdict = play_order::judge(history, &replay);
-        promises.push(Judgement { promise: "play_order", verdict });
+    if play_order::is_recorded(history) {
+        let verdict = play_order::check(history, &replay);
+        promises.push(Assessment { promise: "play_order", verdict });
     }
-    if playlists::is_told(history) {
-        promises.push(Judgement { promise: "playlists", verdict: playlists::judge(history) });
+    if playlists::is_recorded(history) {
+        promises.push(Assessment { promise: "playlists", verdict: playlists::check(history) });
     }
 
     let listening = [
@@ -111,41 +111,41 @@ pub fn judge(history: &History, bounds: &Bounds) -> Judged {
     ];
     for (promise, verdict) in listening {
         if let Some(verdict) = verdict {
-            promises.push(Judgement { promise, verdict });
+            promises.push(Assessment { promise, verdict });
         }
     }
 
-    if rules::is_told(history) {
-        promises.push(Judgement { promise: "rules", verdict: rules::judge(history, &replay) });
+    if rules::is_recorded(history) {
+        promises.push(Assessment { promise: "rules", verdict: rules::check(history, &replay) });
     }
-    if impostors::is_told(history) {
-        promises.push(Judgement { promise: "impostors", verdict: impostors::judge(history) });
+    if impostors::is_recorded(history) {
+        promises.push(Assessment { promise: "impostors", verdict: impostors::check(history) });
     }
 
-    Judged { promises, counters: Counters::of(history, &replay) }
+    Checked { promises, counters: Counters::of(history, &replay) }
 }
 
-impl Judged {
+impl Checked {
     /// Whether any promise was violated.
     pub fn broken(&self) -> bool {
-        self.promises.iter().any(|judgement| matches!(judgement.verdict, Verdict::Violated(_)))
+        self.promises.iter().any(|assessment| matches!(assessment.verdict, Verdict::Violated(_)))
     }
 
     /// Whether the promise with this name was violated.
     pub fn violates(&self, promise: &str) -> bool {
-        let judgement = self.promises.iter().find(|judgement| judgement.promise == promise);
-        judgement.is_some_and(|judgement| matches!(judgement.verdict, Verdict::Violated(_)))
+        let assessment = self.promises.iter().find(|assessment| assessment.promise == promise);
+        assessment.is_some_and(|assessment| matches!(assessment.verdict, Verdict::Violated(_)))
     }
 
     /// Whether all promises held.
     pub fn held(&self) -> bool {
-        self.promises.iter().all(|judgement| judgement.verdict.is_held())
+        self.promises.iter().all(|assessment| assessment.verdict.is_held())
     }
 
     /// Describes each verdict, with the records around the first finding of each violated promise.
     pub fn explain(&self, history: &History) -> String {
         let mut text = String::new();
-        for Judgement { promise, verdict } in &self.promises {
+        for Assessment { promise, verdict } in &self.promises {
             // Writing into a string never fails.
             let _ = writeln!(text, "{promise}: {verdict}");
             if let Verdict::Violated(findings) = verdict
@@ -184,15 +184,15 @@ mod tests {
     #[test]
     fn a_good_run_holds_all_promises() {
         let story = story();
-        let judged = judge(&story.history, &Bounds::default());
-        assert!(judged.held(), "{}", judged.explain(&story.history));
+        let checked = check(&story.history, &Bounds::default());
+        assert!(checked.held(), "{}", checked.explain(&story.history));
 
         // The verdicts are the same after the history is written and read back.
         let mut text = Vec::new();
         story.history.write(&mut text).expect("into memory");
         let read = History::read(text.as_slice()).expect("the same");
         assert_eq!(read, story.history);
-        assert_eq!(judge(&read, &Bounds::default()).promises, judged.promises);
+        assert_eq!(check(&read, &Bounds::default()).promises, checked.promises);
     }
 
     #[test]
@@ -200,9 +200,9 @@ mod tests {
         let mut story = story();
         let op = story.ask("cat", Request::Upload { track: crate::history::Hex(vec![7; 32]) });
         story.answer(op, Answer::Stored);
-        let judged = judge(&story.history, &Bounds::default());
-        assert!(judged.broken() && !judged.held());
-        let text = judged.explain(&story.history);
+        let checked = check(&story.history, &Bounds::default());
+        assert!(checked.broken() && !checked.held());
+        let text = checked.explain(&story.history);
         let at = text.find("acknowledged: BROKEN").expect("it is named");
         let shown = &text[at..];
         assert!(

@@ -15,7 +15,7 @@ use super::verdict::{Findings, Verdict};
 use crate::history::{Answer, Digest, History, Request, Restore, Restored, RestoredRoom, What};
 
 /// Checks a history in which backups were restored.
-pub fn judge(history: &History, replay: &Replay<'_>) -> Verdict {
+pub fn check(history: &History, replay: &Replay<'_>) -> Verdict {
     let mut findings = Findings::default();
     for (record, recorded) in history.records.iter().enumerate() {
         let What::Restore(restore) = &recorded.what else { continue };
@@ -47,7 +47,7 @@ pub fn judge(history: &History, replay: &Replay<'_>) -> Verdict {
 }
 
 /// Whether the history contains a restore to check.
-pub fn is_told(history: &History) -> bool {
+pub fn is_recorded(history: &History) -> bool {
     history.records.iter().any(|record| matches!(record.what, What::Restore(_)))
 }
 
@@ -115,7 +115,7 @@ fn room_at(replay: &Replay<'_>, room: &RoomReplay, index: u64) -> Option<Room> {
         if event.kind == EventKind::Closed {
             return None;
         }
-        room.fold(&event).expect("the replay made them in order");
+        room.apply(&event).expect("the replay made them in order");
     }
     Some(room)
 }
@@ -131,7 +131,7 @@ fn compare(mut expected: Room, room: &RestoredRoom) -> Result<(), String> {
         let event = event.and_then(|event| Event::from_wire(&event).ok());
         let bump = event.filter(|event| matches!(event.kind, EventKind::EpochBumped { .. }));
         let bump = bump.ok_or("was changed by more than a new clock epoch")?;
-        expected.fold(&bump).map_err(|_| format!("does not go on from revision {revision}"))?;
+        expected.apply(&bump).map_err(|_| format!("does not go on from revision {revision}"))?;
         states.push(Digest::of_room(&expected));
     }
 
@@ -168,16 +168,16 @@ mod tests {
         let (old, old_rooms) = back_up(&mut story);
         story.enqueue("ann");
         let (new, new_rooms) = back_up(&mut story);
-        let judged = |restore: Restore| {
+        let checked = |restore: Restore| {
             let mut history = story.history.clone();
             history.push(story.now_ns, What::Restore(Box::new(restore)));
-            judge(&history, &Replay::of(&history))
+            check(&history, &Replay::of(&history))
         };
-        let with = |restored| judged(Restore { restored, ..new.clone() });
+        let with = |restored| checked(Restore { restored, ..new.clone() });
 
-        judged(old.clone()).assert_held();
-        judged(new.clone()).assert_held();
-        judged(Restore { began_ns: new.began_ns, ..old }).assert_broken("lacks a command of ann");
+        checked(old.clone()).assert_held();
+        checked(new.clone()).assert_held();
+        checked(Restore { began_ns: new.began_ns, ..old }).assert_broken("lacks a command of ann");
         with(Ok(old_rooms)).assert_broken("is not at node 1 what it was at revision 2");
         with(Ok(Restored { songs: Vec::new(), ..new_rooms.clone() })).assert_broken("lacks song");
         with(Ok(Restored { rooms: Vec::new(), ..new_rooms })).assert_broken("is missing");

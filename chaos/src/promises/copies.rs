@@ -16,7 +16,7 @@ pub(crate) struct Count {
 }
 
 /// Checks a history. Returns `None` if it has no counts.
-pub(crate) fn judge(history: &History) -> Option<Verdict> {
+pub(crate) fn check(history: &History) -> Option<Verdict> {
     let mut counts = history.notes(TOPIC).peekable();
     counts.peek()?;
 

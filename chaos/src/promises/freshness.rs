@@ -45,14 +45,14 @@ impl Default for Bounds {
 const SAMPLE_GAP_NS_MAX: i64 = 250_000_000;
 
 /// Whether any listener reported when it last heard a leader, which this checker needs.
-pub fn is_told(history: &History) -> bool {
+pub fn is_recorded(history: &History) -> bool {
     let has_leader_contact =
         |what: &What| matches!(what, What::Listens(sample) if sample.unheard_ns.is_some());
     history.records.iter().any(|record| has_leader_contact(&record.what))
 }
 
 /// Checks a history. `replay` must be the replay of the same history.
-pub fn judge(history: &History, replay: &Replay<'_>, bounds: &Bounds) -> Verdict {
+pub fn check(history: &History, replay: &Replay<'_>, bounds: &Bounds) -> Verdict {
     let mut findings = Findings::default();
     let mut listeners: BTreeMap<(&str, u32), Listener<'_>> = BTreeMap::new();
     let stalls = history.records.iter().filter_map(|record| match record.what {
@@ -219,7 +219,7 @@ mod tests {
     }
 
     fn verdict(story: &Story) -> Verdict {
-        judge(&story.history, &Replay::of(&story.history), &Bounds::default())
+        check(&story.history, &Replay::of(&story.history), &Bounds::default())
     }
 
     /// Changes the listener's samples in a range of true time.
@@ -240,7 +240,7 @@ mod tests {
     #[test]
     fn an_up_to_date_listener_holds() {
         let story = story();
-        assert!(is_told(&story.history));
+        assert!(is_recorded(&story.history));
         verdict(&story).assert_held();
     }
 
@@ -297,7 +297,7 @@ mod tests {
     #[test]
     fn a_history_without_listeners_is_inconclusive() {
         let story = Story::begin();
-        assert!(!is_told(&story.history));
+        assert!(!is_recorded(&story.history));
         verdict(&story).assert_open("nobody listened");
     }
 }

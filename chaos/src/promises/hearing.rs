@@ -52,7 +52,7 @@ const JUMP_NS_MAX: i64 = 10_000;
 const SHORT_ID_BYTES: usize = 4;
 
 /// Checks a history. `replay` must be the replay of the same history.
-pub fn judge(history: &History, replay: &Replay<'_>, bounds: &Bounds) -> Verdict {
+pub fn check(history: &History, replay: &Replay<'_>, bounds: &Bounds) -> Verdict {
     let mut findings = Findings::default();
     let leaders = clocks::Leaders::of(history, replay);
     let mut rooms = Rooms::new(replay);

@@ -10,7 +10,7 @@ use crate::history::{History, Stop, What};
 const REASONS: [&str; 2] = ["Its data folder must never be used again", "Remove the copy"];
 
 /// Checks a history.
-pub fn judge(history: &History) -> Verdict {
+pub fn check(history: &History) -> Verdict {
     let mut findings = Findings::default();
     for (position, record) in history.records.iter().enumerate() {
         match &record.what {
@@ -39,7 +39,7 @@ pub fn judge(history: &History) -> Verdict {
 }
 
 /// Whether the history contains an impostor, or a node that exited as one.
-pub fn is_told(history: &History) -> bool {
+pub fn is_recorded(history: &History) -> bool {
     history.records.iter().any(|record| match &record.what {
         What::Impostor { .. } => true,
         What::Stopped { how: Stop::Failed { why }, .. } => is_impostor_exit(why),
@@ -71,16 +71,16 @@ mod tests {
     #[test]
     fn an_impostor_must_exit_by_itself() {
         let mut story = Story::begin();
-        assert!(!is_told(&story.history));
+        assert!(!is_recorded(&story.history));
         for said in reasons() {
             story.note(impostor(Some(&said)));
         }
-        judge(&story.history).assert_held();
+        check(&story.history).assert_held();
 
         story.note(impostor(Some("can't listen on 127.0.0.1:7703")));
-        judge(&story.history).assert_broken("ended for another reason");
+        check(&story.history).assert_broken("ended for another reason");
         story.note(impostor(None));
-        judge(&story.history).assert_broken("still ran in the end");
+        check(&story.history).assert_broken("still ran in the end");
     }
 
     #[test]
@@ -89,7 +89,7 @@ mod tests {
         let life = story.life(2);
         let [_, why] = reasons();
         story.note(What::Stopped { node: 2, life, how: Stop::Failed { why } });
-        assert!(is_told(&story.history));
-        judge(&story.history).assert_broken("node 2 was taken for an impostor");
+        assert!(is_recorded(&story.history));
+        check(&story.history).assert_broken("node 2 was taken for an impostor");
     }
 }

@@ -30,11 +30,11 @@ pub(crate) enum Step {
 }
 
 /// Whether the collector ran.
-pub(crate) fn is_told(history: &History) -> bool {
+pub(crate) fn is_recorded(history: &History) -> bool {
     history.notes::<Step>(TOPIC).next().is_some()
 }
 
-pub(crate) fn judge(history: &History, replay: &Replay<'_>) -> Verdict {
+pub(crate) fn check(history: &History, replay: &Replay<'_>) -> Verdict {
     let queued_in = |room: &str| {
         if replay.open().is_some() {
             return None;
@@ -67,7 +67,7 @@ fn queued_titles(mut events: impl Iterator<Item = Event>) -> Vec<String> {
             }
             _ => {}
         }
-        room.fold(&event).expect("a replay has each event");
+        room.apply(&event).expect("a replay has each event");
     }
     titles
 }

@@ -44,12 +44,12 @@ const STEPS_MAX: u64 = 200_000;
 const BEFORE_ALL_RECORDS: i64 = -1;
 
 /// Checks a history. `replay` must be the replay of the same history.
-pub fn judge(history: &History, replay: &Replay<'_>) -> Verdict {
-    judge_within(STEPS_MAX, history, replay)
+pub fn check(history: &History, replay: &Replay<'_>) -> Verdict {
+    check_within(STEPS_MAX, history, replay)
 }
 
 /// Searches each room's operations for a linearization, within a budget of `steps`.
-fn judge_within(steps: u64, history: &History, replay: &Replay<'_>) -> Verdict {
+fn check_within(steps: u64, history: &History, replay: &Replay<'_>) -> Verdict {
     let mut findings = Findings::default();
     // The operations in a hole of the log are unknown, so nothing after it can be explained.
     if let Some(why) = replay.open() {

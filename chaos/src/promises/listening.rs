@@ -96,26 +96,26 @@ mod tests {
 
     #[test]
     fn silence_a_stray_speaker_and_a_dead_one_are_found() {
-        let judged = |heard: &str, has_dead| {
+        let checked = |heard: &str, has_dead| {
             let heard = SpeakersNote::Sounding(heard.chars().map(String::from).collect());
             let listed = SpeakersNote::Listed { sounding: vec!["a".into()], has_dead };
             speakers(&history_of_notes(SPEAKERS, &[heard, listed])).expect("a verdict")
         };
-        judged("a", false).assert_held();
-        judged("", false).assert_broken("no speaker");
-        judged("ab", false).assert_broken("should sound");
-        judged("a", true).assert_broken("dead");
+        checked("a", false).assert_held();
+        checked("", false).assert_broken("no speaker");
+        checked("ab", false).assert_broken("should sound");
+        checked("a", true).assert_broken("dead");
     }
 
     #[test]
     fn a_lost_second_a_doubled_one_and_an_early_play_are_found() {
-        let judged = |stored| {
+        let checked = |stored| {
             let notes = [PlaysNote::Sent(7), PlaysNote::Acknowledged(7), PlaysNote::Stored(stored)];
             plays(&history_of_notes(PLAYS, &notes)).expect("a verdict")
         };
-        judged(vec![(7, 1, 0)]).assert_held();
-        judged(vec![]).assert_broken("has 0 s");
-        judged(vec![(7, 2, 0)]).assert_broken("has 2 s");
-        judged(vec![(7, 1, 1)]).assert_broken("1 plays");
+        checked(vec![(7, 1, 0)]).assert_held();
+        checked(vec![]).assert_broken("has 0 s");
+        checked(vec![(7, 2, 0)]).assert_broken("has 2 s");
+        checked(vec![(7, 1, 1)]).assert_broken("1 plays");
     }
 }

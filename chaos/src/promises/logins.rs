@@ -7,7 +7,7 @@ use super::verdict::{Findings, Verdict};
 use crate::history::{History, LoginStep, What};
 
 /// Checks a history.
-pub fn judge(history: &History) -> Verdict {
+pub fn check(history: &History) -> Verdict {
     let mut findings = Findings::default();
     let mut ending = BTreeSet::new();
     // By login: the first record that shows that it has ended.
@@ -46,7 +46,7 @@ pub fn judge(history: &History) -> Verdict {
 }
 
 /// Whether the history contains a login to check.
-pub fn is_told(history: &History) -> bool {
+pub fn is_recorded(history: &History) -> bool {
     history.records.iter().any(|record| matches!(record.what, What::Login(..)))
 }
 
@@ -56,19 +56,19 @@ mod tests {
     use crate::history::LoginStep::{Deceived, Ended, Ending, Refused, Taken};
     use crate::history::Record;
 
-    fn judged<const N: usize>(steps: [LoginStep; N]) -> Verdict {
+    fn checked<const N: usize>(steps: [LoginStep; N]) -> Verdict {
         let records = steps.map(|step| Record { at_ns: 0, what: What::Login(1, step) }).into();
-        judge(&History { records })
+        check(&History { records })
     }
 
     #[test]
     fn a_login_is_valid_until_it_ends_and_no_longer() {
         let refused = || Refused("logged out".into());
-        judged([Taken, Ending, Taken, Ended, refused()]).assert_held();
-        judged([Taken, refused()]).assert_broken("nobody ended");
-        judged([Ending, Ended, Taken]).assert_broken("after it was revoked");
-        judged([Ending, refused(), Taken]).assert_broken("after it was revoked");
-        judged([Deceived("a forged token".into())]).assert_broken("forged");
-        judged([]).assert_open("nobody logged in");
+        checked([Taken, Ending, Taken, Ended, refused()]).assert_held();
+        checked([Taken, refused()]).assert_broken("nobody ended");
+        checked([Ending, Ended, Taken]).assert_broken("after it was revoked");
+        checked([Ending, refused(), Taken]).assert_broken("after it was revoked");
+        checked([Deceived("a forged token".into())]).assert_broken("forged");
+        checked([]).assert_open("nobody logged in");
     }
 }

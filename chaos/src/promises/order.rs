@@ -17,7 +17,7 @@ use super::verdict::{Findings, Verdict};
 use crate::history::{Answer, Digest, History, Request};
 
 /// Checks a history. `replay` must be the replay of the same history.
-pub fn judge(history: &History, replay: &Replay<'_>) -> Verdict {
+pub fn check(history: &History, replay: &Replay<'_>) -> Verdict {
     let mut findings = Findings::default();
     let operations = operations(history);
 
@@ -314,7 +314,7 @@ mod tests {
     use super::*;
 
     fn verdict(story: &Story) -> Verdict {
-        judge(&story.history, &Replay::of(&story.history))
+        check(&story.history, &Replay::of(&story.history))
     }
 
     fn enqueue() -> Command {

@@ -48,7 +48,7 @@ impl ExpectedRoom {
             let (event, _) = replay.events.get(&next)?;
             let event = Event::from_wire(event).ok()?;
             match &mut self.0 {
-                Some(room) => room.fold(&event).ok()?,
+                Some(room) => room.apply(&event).ok()?,
                 None => self.0 = Room::begin(&event),
             }
         }
@@ -84,7 +84,7 @@ mod tests {
         story.note(What::Watched { watcher: 1, got: Got::Page(sent.clone()) });
         corrupt(&mut sent);
         story.note(What::Watched { watcher: 1, got: Got::Page(sent) });
-        streams::judge(&story.history, &Replay::of(&story.history))
+        streams::check(&story.history, &Replay::of(&story.history))
     }
 
     #[test]

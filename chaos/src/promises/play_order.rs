@@ -51,11 +51,11 @@ pub(crate) enum Step {
 }
 
 /// Whether the DJs ran.
-pub(crate) fn is_told(history: &History) -> bool {
+pub(crate) fn is_recorded(history: &History) -> bool {
     history.notes::<Step>(TOPIC).next().is_some()
 }
 
-pub(crate) fn judge(history: &History, replay: &Replay<'_>) -> Verdict {
+pub(crate) fn check(history: &History, replay: &Replay<'_>) -> Verdict {
     let leap_min = Flicks::from_secs(LEAP_SECS_MIN).0;
     let leaps = replay.steps().windows(2).filter(|pair| pair[1].stamp - pair[0].stamp >= leap_min);
     let steps = without_leaps(history.notes(TOPIC), leaps.map(|pair| pair[1].record));

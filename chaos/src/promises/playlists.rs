@@ -68,13 +68,13 @@ struct Model {
 }
 
 /// Whether the editors ran.
-pub(crate) fn is_told(history: &History) -> bool {
+pub(crate) fn is_recorded(history: &History) -> bool {
     history.notes::<Step>(TOPIC).next().is_some()
 }
 
 /// Checks that no edit is refused, that each gets a revision above all that were acknowledged
 /// before it was sent, and that the reads agree with the edits.
-pub(crate) fn judge(history: &History) -> Verdict {
+pub(crate) fn check(history: &History) -> Verdict {
     let mut findings = Findings::default();
     let mut under_way = BTreeMap::new();
     let mut acknowledged = 0;
@@ -188,7 +188,7 @@ mod tests {
     use crate::history::{Record, What};
 
     /// Checks two adds, of which the second is inserted ahead of the first, and then a read.
-    fn judged(revisions: [u64; 2], read: &[u32]) -> Verdict {
+    fn checked(revisions: [u64; 2], read: &[u32]) -> Verdict {
         let editor = || "ann".to_owned();
         let add = |(before, revision)| {
             let done = Step::Done {
@@ -204,7 +204,7 @@ mod tests {
             entries: read.iter().map(|entry| (*entry, editor())).collect(),
         };
         let steps = (0..).zip(revisions).flat_map(add).chain([read]);
-        judge(&History {
+        check(&History {
             records: steps
                 .map(|step| Record { at_ns: 0, what: What::note(TOPIC, &step) })
                 .collect(),
@@ -213,10 +213,10 @@ mod tests {
 
     #[test]
     fn lost_doubled_and_misplaced_entries_are_found() {
-        judged([1, 2], &[2, 1]).assert_held();
+        checked([1, 2], &[2, 1]).assert_held();
         for wrong in [&[1][..], &[2, 3, 1], &[1, 2]] {
-            judged([1, 2], wrong).assert_broken("the acknowledged edits give");
+            checked([1, 2], wrong).assert_broken("the acknowledged edits give");
         }
-        judged([2, 2], &[2, 1]).assert_broken("after 2 was acknowledged");
+        checked([2, 2], &[2, 1]).assert_broken("after 2 was acknowledged");
     }
 }

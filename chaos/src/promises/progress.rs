@@ -29,7 +29,7 @@ impl Default for Bounds {
 }
 
 /// Checks a history. `replay` must be the replay of the same history.
-pub fn judge(history: &History, replay: &Replay<'_>, bounds: &Bounds) -> Verdict {
+pub fn check(history: &History, replay: &Replay<'_>, bounds: &Bounds) -> Verdict {
     let mut findings = Findings::default();
     let healed = history.phase(Phase::Healed);
 
@@ -43,7 +43,7 @@ pub fn judge(history: &History, replay: &Replay<'_>, bounds: &Bounds) -> Verdict
 
     match healed {
         Some((record, healed_ns)) => {
-            together::judge(history, replay, record, healed_ns, bounds, &mut findings)
+            together::check(history, replay, record, healed_ns, bounds, &mut findings)
         }
         None => findings.inconclusive("the run was never healed"),
     }
@@ -133,7 +133,7 @@ mod tests {
     use crate::history::{Got, What};
 
     fn verdict(story: &Story) -> Verdict {
-        judge(&story.history, &Replay::of(&story.history), &Bounds::default())
+        check(&story.history, &Replay::of(&story.history), &Bounds::default())
     }
 
     fn story() -> Story {

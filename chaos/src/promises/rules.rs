@@ -17,7 +17,7 @@ use crate::history::{Attempt, History, What};
 const DENIALS: [&str; 3] = ["not_allowed", "not_member", "room_closed"];
 
 /// Checks a history. `replay` must be the replay of the same history.
-pub fn judge(history: &History, replay: &Replay<'_>) -> Verdict {
+pub fn check(history: &History, replay: &Replay<'_>) -> Verdict {
     let mut findings = Findings::default();
     let mut rooms = BTreeMap::<&str, Model<'_>>::new();
 
@@ -47,7 +47,7 @@ pub fn judge(history: &History, replay: &Replay<'_>) -> Verdict {
 }
 
 /// Whether the history contains an attempt to check.
-pub fn is_told(history: &History) -> bool {
+pub fn is_recorded(history: &History) -> bool {
     history.records.iter().any(|record| matches!(record.what, What::Tried(_)))
 }
 
@@ -136,7 +136,7 @@ mod tests {
     use super::*;
     use crate::history::Record;
 
-    fn judged<const N: usize>(attempts: [[&str; 3]; N]) -> Verdict {
+    fn checked<const N: usize>(attempts: [[&str; 3]; N]) -> Verdict {
         let records = attempts.map(|words| {
             let [who, what, outcome] = words.map(str::to_owned);
             Record {
@@ -144,19 +144,19 @@ mod tests {
                 what: What::Tried(Box::new(Attempt { room: "R".into(), who, what, outcome })),
             }
         });
-        judge(&History { records: records.into() }, &Replay::default())
+        check(&History { records: records.into() }, &Replay::default())
     }
 
     #[test]
     fn acknowledged_changes_of_the_rules_are_enforced() {
         let kick = ["owner", "member Ida kick", "ok"];
         let promote = ["owner", "member Ida dj", "ok"];
-        judged([promote, ["Ida", "skip", "not_current"], kick, ["Ida", "look", "not_member"]])
+        checked([promote, ["Ida", "skip", "not_current"], kick, ["Ida", "look", "not_member"]])
             .assert_held();
-        judged([kick, ["Ida", "look", "ok"]]).assert_broken("not_member");
-        judged([promote, ["Ida", "skip", "not_allowed"]]).assert_broken("say: allowed");
-        judged([["Ida", "skip", "ok"]]).assert_broken("not_allowed");
-        judged([["owner", "close", "room_closed"]]).assert_broken("say: allowed");
-        judged([]).assert_open("nobody tried");
+        checked([kick, ["Ida", "look", "ok"]]).assert_broken("not_member");
+        checked([promote, ["Ida", "skip", "not_allowed"]]).assert_broken("say: allowed");
+        checked([["Ida", "skip", "ok"]]).assert_broken("not_allowed");
+        checked([["owner", "close", "room_closed"]]).assert_broken("say: allowed");
+        checked([]).assert_open("nobody tried");
     }
 }

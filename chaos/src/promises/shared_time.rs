@@ -54,12 +54,12 @@ impl Default for Bounds {
 }
 
 /// Checks a history. `replay` must be the replay of the same history.
-pub fn judge(history: &History, replay: &Replay<'_>, bounds: &Bounds) -> Verdict {
+pub fn check(history: &History, replay: &Replay<'_>, bounds: &Bounds) -> Verdict {
     let mut findings = Findings::default();
 
     stamps::check(replay, &mut findings);
-    reference::judge(history, replay, bounds, &mut findings);
-    floors::judge(history, replay, bounds, &mut findings);
+    reference::check(history, replay, bounds, &mut findings);
+    floors::check(history, replay, bounds, &mut findings);
 
     if let Some(why) = replay.open() {
         findings.inconclusive(why);
@@ -78,7 +78,7 @@ mod tests {
     use crate::history::{TimeSample, What};
 
     fn verdict(story: &Story) -> Verdict {
-        judge(&story.history, &Replay::of(&story.history), &Bounds::default())
+        check(&story.history, &Replay::of(&story.history), &Bounds::default())
     }
 
     fn flicks(nanos: i64) -> i64 {
@@ -131,7 +131,7 @@ mod tests {
         let steps = replay.steps_mut();
         let last = steps.len() - 1;
         steps[last].stamp = steps[last - 1].stamp;
-        let verdict = judge(&story.history, &replay, &Bounds::default());
+        let verdict = check(&story.history, &replay, &Bounds::default());
         verdict.assert_broken("has a stamp that is not above the one before");
         verdict.assert_broken("is stamped otherwise than the entry that made it");
     }
@@ -233,10 +233,10 @@ mod tests {
             .assert_broken("where epoch 1 ends shared time goes back by 1");
         let mut bounds = Bounds { back_ns: 50 * MS, ..Bounds::default() };
         let story = story_of_an_epoch(-100);
-        let judge = |bounds: &Bounds| judge(&story.history, &Replay::of(&story.history), bounds);
-        judge(&bounds).assert_broken("; 50.0 ms is the limit");
+        let check = |bounds: &Bounds| check(&story.history, &Replay::of(&story.history), bounds);
+        check(&bounds).assert_broken("; 50.0 ms is the limit");
         bounds.back_ns = 200 * MS;
-        judge(&bounds).assert_held();
+        check(&bounds).assert_held();
     }
 
     #[test]
@@ -244,7 +244,7 @@ mod tests {
         let bounds = Bounds { ahead_ns: 50 * MS, ..Bounds::default() };
         let verdict = |at_ms: i64| {
             let story = story_of_an_epoch(at_ms);
-            judge(&story.history, &Replay::of(&story.history), &bounds)
+            check(&story.history, &Replay::of(&story.history), &bounds)
         };
         verdict(40).assert_held();
         verdict(70).assert_broken("where epoch 1 ends shared time goes ahead by");
@@ -254,10 +254,10 @@ mod tests {
     fn too_many_new_epochs_are_a_violation() {
         let bounds = Bounds { bumps_max: 1, ..Bounds::default() };
         let mut story = story_of_an_epoch(0);
-        let judge = |story: &Story| judge(&story.history, &Replay::of(&story.history), &bounds);
-        judge(&story).assert_held();
+        let check = |story: &Story| check(&story.history, &Replay::of(&story.history), &bounds);
+        check(&story).assert_held();
         story.begin_epoch(3, 0);
-        judge(&story).assert_broken("epoch 3 begins, and time could have been continued");
+        check(&story).assert_broken("epoch 3 begins, and time could have been continued");
     }
 
     #[test]
@@ -267,7 +267,7 @@ mod tests {
         let steps = replay.steps_mut();
         let last = steps.len() - 1;
         steps[last].stamp = steps[last - 1].stamp + flicks(8_000_000 * MS);
-        let verdict = judge(&story.history, &replay, &Bounds::default());
+        let verdict = check(&story.history, &replay, &Bounds::default());
         verdict.assert_broken("epoch 2 begins 8000000.0 ms after the last stamp");
     }
 

@@ -140,7 +140,7 @@ impl Counters {
                 What::Heard(stretch) if matches!(stretch.sound, Sound::Song { .. }) => {
                     self.add(MUSIC_HEARD);
                 }
-                What::Started { node, .. } if jam_proto::place::is_edge(*node) => {
+                What::Started { node, .. } if jam_proto::node_id::is_edge(*node) => {
                     self.add(EDGE_STARTED)
                 }
                 What::Stopped { how: Stop::Wiped, .. } => wiped = true,
@@ -216,11 +216,11 @@ impl Counters {
 
     /// Checks that each `wanted` situation occurred at least once. Otherwise the verdict is
     /// inconclusive.
-    pub fn judge(&self, wanted: &[&str]) -> Verdict {
+    pub fn check(&self, wanted: &[&str]) -> Verdict {
         let missing = wanted.iter().filter(|&&name| !self.0.contains_key(name));
         let why: Vec<String> = missing.map(|name| format!("never reached: {name}")).collect();
         if why.is_empty() {
-            Verdict::Held { judged: wanted.len() }
+            Verdict::Held { checked: wanted.len() }
         } else {
             Verdict::Inconclusive(why)
         }
@@ -268,7 +268,7 @@ mod tests {
             SNAPSHOT_INSTALLED,
         ];
         assert_eq!(counted, wanted.map(|name| (name, 2)));
-        counters.judge(&wanted).assert_held();
-        counters.judge(&[CONFLICT, EPOCH_BUMPED]).assert_open("never reached: epoch bumped");
+        counters.check(&wanted).assert_held();
+        counters.check(&[CONFLICT, EPOCH_BUMPED]).assert_open("never reached: epoch bumped");
     }
 }

@@ -8,7 +8,7 @@ use super::verdict::{Findings, Verdict};
 use crate::history::{Answer, History, Request, What};
 
 /// Checks a history in which songs were fetched at the end.
-pub fn judge(history: &History) -> Verdict {
+pub fn check(history: &History) -> Verdict {
     let mut findings = Findings::default();
 
     // By song: the record that acknowledges its upload.
@@ -48,7 +48,7 @@ pub fn judge(history: &History) -> Verdict {
 }
 
 /// Whether the history contains a fetch to check. A simulation fetches nothing at the end.
-pub fn is_told(history: &History) -> bool {
+pub fn is_recorded(history: &History) -> bool {
     history.records.iter().any(|record| matches!(record.what, What::Fetched { .. }))
 }
 
@@ -76,14 +76,14 @@ mod tests {
 
     #[test]
     fn stored_songs_must_be_fetchable_from_every_node() {
-        assert!(is_told(&story(None).history) && !is_told(&Story::begin().history));
-        judge(&story(None).history).assert_held();
-        judge(&story(Some("its bytes are others")).history)
+        assert!(is_recorded(&story(None).history) && !is_recorded(&Story::begin().history));
+        check(&story(None).history).assert_held();
+        check(&story(Some("its bytes are others")).history)
             .assert_broken("song 07070707… can't be fetched from node 2: its bytes are others");
 
         let mut story = story(None);
         let op = story.ask("ann", Request::Upload { track: Hex(vec![9; 32]) });
         story.answer(op, Answer::Stored);
-        judge(&story.history).assert_open("nobody tried to fetch");
+        check(&story.history).assert_open("nobody tried to fetch");
     }
 }

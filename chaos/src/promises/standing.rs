@@ -12,7 +12,7 @@ use crate::history::{History, Phase, Stop, What};
 const GIVEN_UP: &str = "Move the data folder away";
 
 /// Checks a history.
-pub fn judge(history: &History) -> Verdict {
+pub fn check(history: &History) -> Verdict {
     let mut findings = Findings::default();
     // By node: the record of its last stop, if it is down.
     let mut down: BTreeMap<u64, Option<usize>> = BTreeMap::new();
@@ -95,11 +95,11 @@ mod tests {
     fn giving_up_an_undamaged_disk_is_a_violation() {
         let mut story = Story::begin();
         story.note(What::Phase(Phase::Healed));
-        judge(&story.history).assert_held();
+        check(&story.history).assert_held();
         let why = format!("the disk has lost data. {GIVEN_UP}, and so on");
         let life = story.life(2);
         story.note(What::Stopped { node: 2, life, how: Stop::Failed { why } });
-        let verdict = judge(&story.history);
+        let verdict = check(&story.history);
         verdict.assert_broken("node 2 gave its disk up");
         verdict.assert_broken("node 2 is down in the end");
     }
@@ -110,7 +110,7 @@ mod tests {
         let why = "writing the Raft store failed: No space left on device".to_owned();
         let life = story.life(2);
         story.note(What::Stopped { node: 2, life, how: Stop::Failed { why } });
-        judge(&story.history).assert_broken("node 2 did not wait for its disk");
+        check(&story.history).assert_broken("node 2 did not wait for its disk");
     }
 
     #[test]
@@ -119,6 +119,6 @@ mod tests {
         let life = story.life(3);
         story.note(What::Stopped { node: 3, life, how: Stop::Wiped });
         story.note(What::Phase(Phase::Healed));
-        judge(&story.history).assert_held();
+        check(&story.history).assert_held();
     }
 }

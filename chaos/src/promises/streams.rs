@@ -14,7 +14,7 @@ use super::verdict::{Findings, Verdict};
 use crate::history::{Digest, Got, Hex, History, PageRoom, What};
 
 /// Checks a history. `replay` must be the replay of the same history.
-pub fn judge(history: &History, replay: &Replay<'_>) -> Verdict {
+pub fn check(history: &History, replay: &Replay<'_>) -> Verdict {
     let mut findings = Findings::default();
     let unknown = RoomReplay::default();
     let mut watchers: BTreeMap<u64, Stream<'_>> = BTreeMap::new();
@@ -256,7 +256,7 @@ mod tests {
     use super::*;
 
     fn verdict(story: &Story) -> Verdict {
-        judge(&story.history, &Replay::of(&story.history))
+        check(&story.history, &Replay::of(&story.history))
     }
 
     /// Watcher 1 sees the room start playing, disconnects, and resumes. Watcher 2 joins later.
@@ -398,7 +398,7 @@ mod tests {
         let story = watched();
         let mut replay = Replay::of(&story.history);
         replay.join_events("ABCD-EFGH-JKMN", 3);
-        judge(&story.history, &replay)
+        check(&story.history, &replay)
             .assert_broken("a message ends at revision 2, within the events of one entry");
     }
 

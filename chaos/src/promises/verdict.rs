@@ -11,7 +11,8 @@ pub enum Verdict {
     /// The promise held throughout the history.
     Held {
         /// The number of checks made. Each checker defines what it counts.
-        judged: usize,
+        #[serde(rename = "judged")]
+        checked: usize,
     },
     /// The promise was violated, as these findings show.
     Violated(Vec<Finding>),
@@ -86,7 +87,7 @@ impl Findings {
             self.inconclusive(if_unchecked);
         }
         if self.reasons.is_empty() {
-            Verdict::Held { judged: self.checks }
+            Verdict::Held { checked: self.checks }
         } else {
             Verdict::Inconclusive(self.reasons)
         }
@@ -103,7 +104,7 @@ impl Verdict {
 impl fmt::Display for Verdict {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Held { judged } => write!(out, "held ({judged} checked)"),
+            Self::Held { checked } => write!(out, "held ({checked} checked)"),
             Self::Violated(findings) => {
                 out.write_str("BROKEN")?;
                 for finding in findings {

@@ -10,7 +10,7 @@ use super::verdict::{Findings, Verdict};
 use crate::history::{Entry, History, Phase, Voting, What};
 
 /// Checks a history. The membership has `within_ns` to recover after the faults are healed.
-pub fn judge(history: &History, within_ns: i64) -> Verdict {
+pub fn check(history: &History, within_ns: i64) -> Verdict {
     let mut findings = Findings::default();
     let Some((healed, healed_ns)) = history.phase(Phase::Healed) else {
         findings.inconclusive("the run was never healed");
@@ -41,15 +41,15 @@ pub fn judge(history: &History, within_ns: i64) -> Verdict {
         findings.violated(what, [healed, last.record]);
     }
 
-    for (node_id, node) in &ends_with.places {
-        if jam_proto::place::is_edge(*node) {
+    for (node_id, node) in &ends_with.node_ids {
+        if jam_proto::node_id::is_edge(*node) {
             findings.violated(format!("edge {node_id} votes"), [last.record]);
         }
     }
 
     let running = running(history);
-    for node_id in began_with.places.keys() {
-        let what = match ends_with.places.get(node_id) {
+    for node_id in began_with.node_ids.keys() {
+        let what = match ends_with.node_ids.get(node_id) {
             Some(node) if running.contains(node) => continue,
             Some(node) => format!("node {node}, the voter for node id {node_id}, is lost or down"),
             None => format!("node id {node_id} has no voter"),
@@ -120,7 +120,7 @@ mod tests {
         story.note(What::Phase(Phase::Healed));
         story.wait_ms(21_000);
         story.note(What::Sometimes { name: "the end".to_owned() });
-        judge(&story.history, WITHIN_NS)
+        check(&story.history, WITHIN_NS)
     }
 
     /// Appends a membership. Each voter and learner is a pair of its Raft id and its node id.
@@ -170,9 +170,9 @@ mod tests {
     #[test]
     fn an_incomplete_or_unreadable_history_is_inconclusive() {
         let mut story = Story::begin();
-        judge(&story.history, WITHIN_NS).assert_open("never healed");
+        check(&story.history, WITHIN_NS).assert_open("never healed");
         story.note(What::Phase(Phase::Healed));
-        judge(&story.history, WITHIN_NS).assert_open("ended too soon");
+        check(&story.history, WITHIN_NS).assert_open("ended too soon");
         let mut story = Story::begin();
         story.append(Entry::Membership("nonsense".to_owned()));
         end(&mut story).assert_open("can't be read");

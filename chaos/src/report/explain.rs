@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::text::{escape, moment, span};
 use super::words;
 use crate::history::{History, Phase, Stop, What};
-use crate::promises::all::Judged;
+use crate::promises::all::Checked;
 use crate::promises::verdict::{Finding, Verdict};
 
 /// Records shown before and after each one that a finding names.
@@ -29,15 +29,15 @@ pub(super) struct First<'a> {
 }
 
 /// The first finding of each broken promise.
-pub(super) fn firsts<'a>(history: &History, judged: &'a Judged) -> Vec<First<'a>> {
+pub(super) fn firsts<'a>(history: &History, checked: &'a Checked) -> Vec<First<'a>> {
     let mut firsts = Vec::new();
-    for judgement in &judged.promises {
-        let Verdict::Violated(findings) = &judgement.verdict else { continue };
+    for assessment in &checked.promises {
+        let Verdict::Violated(findings) = &assessment.verdict else { continue };
         let Some((finding, more)) = findings.split_first() else { continue };
 
         let last = finding.shown_by.last().and_then(|&index| history.records.get(index));
         firsts.push(First {
-            promise: judgement.promise,
+            promise: assessment.promise,
             number: firsts.len() + 1,
             at_ns: last.map(|record| record.at_ns),
             finding,

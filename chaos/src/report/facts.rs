@@ -32,7 +32,8 @@ pub struct Facts {
     pub could_not: Vec<String>,
     /// Checks outside the history that could not be made, one sentence each. With any of them, the
     /// run does not pass.
-    pub untold: Vec<String>,
+    #[serde(rename = "untold")]
+    pub unreported: Vec<String>,
     /// Measurements that are not part of the history.
     pub figures: Vec<Figure>,
 }

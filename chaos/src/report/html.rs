@@ -10,7 +10,7 @@ use super::tables;
 use super::text::{count, escape, href, short, span, thousands};
 use super::words;
 use crate::history::History;
-use crate::promises::all::Judged;
+use crate::promises::all::Checked;
 use crate::promises::stalls::Stalls;
 use crate::promises::verdict::Verdict;
 
@@ -19,9 +19,9 @@ const REASON_CHARS: usize = 300;
 
 /// Renders a self-contained page, which loads nothing from files or the network. It is also
 /// well-formed XML.
-pub fn html(facts: &Facts, history: &History, judged: &Judged) -> String {
-    let outcome = Outcome::of(facts, judged);
-    let firsts = explain::firsts(history, judged);
+pub fn html(facts: &Facts, history: &History, checked: &Checked) -> String {
+    let outcome = Outcome::of(facts, checked);
+    let firsts = explain::firsts(history, checked);
     let operations = requests(history);
     let summary = Summary::of(history, &operations);
 
@@ -36,9 +36,9 @@ pub fn html(facts: &Facts, history: &History, judged: &Judged) -> String {
         include_str!("page.css"),
     ));
 
-    html.push_str(&head(facts, judged, outcome, &summary));
+    html.push_str(&head(facts, checked, outcome, &summary));
     html.push_str(&format!("<p class=\"soft\">{}</p>", escape(&machine(history))));
-    section(&mut html, "Promises", &tables::promises(judged, &firsts));
+    section(&mut html, "Promises", &tables::promises(checked, &firsts));
     if !facts.figures.is_empty() {
         section(&mut html, "Figures", &tables::figures(facts));
     }
@@ -48,7 +48,7 @@ pub fn html(facts: &Facts, history: &History, judged: &Judged) -> String {
     }
     section(&mut html, "Operations", &tables::requests(&summary));
     section(&mut html, "Faults", &tables::faults(history));
-    section(&mut html, "Reached", &tables::counters(judged));
+    section(&mut html, "Reached", &tables::counters(checked));
 
     html.push_str(&about(facts));
     html.push_str(&format!(
@@ -80,18 +80,18 @@ fn section(html: &mut String, title: &str, inside: &str) {
 }
 
 /// The top of the page: the verdict, its reasons, the command that repeats the run, and the tiles.
-fn head(facts: &Facts, judged: &Judged, outcome: Outcome, summary: &Summary) -> String {
+fn head(facts: &Facts, checked: &Checked, outcome: Outcome, summary: &Summary) -> String {
     let mark = outcome.mark();
     let mut html = format!("<header class=\"{}\"><p class=\"scenario\">", outcome.name());
     html.push_str(&format!("<b>{}</b> {}</p>", escape(&facts.scenario), escape(&facts.purpose)));
     html.push_str(&format!(
         "<h1><span class=\"mark\" aria-hidden=\"true\">{mark}</span>{}</h1>",
-        escape(&verdict(facts, judged, outcome)),
+        escape(&verdict(facts, checked, outcome)),
     ));
 
     if outcome != Outcome::Held {
         html.push_str("<ul class=\"why\">");
-        for reason in reasons(facts, judged) {
+        for reason in reasons(facts, checked) {
             html.push_str(&format!("<li>{}</li>", escape(&reason)));
         }
         html.push_str("</ul>");
@@ -107,10 +107,10 @@ fn head(facts: &Facts, judged: &Judged, outcome: Outcome, summary: &Summary) -> 
 }
 
 /// The run in one sentence.
-fn verdict(facts: &Facts, judged: &Judged, outcome: Outcome) -> String {
-    let all = judged.promises.len();
+fn verdict(facts: &Facts, checked: &Checked, outcome: Outcome) -> String {
+    let all = checked.promises.len();
     let count_of = |outcome: Outcome| {
-        judged.promises.iter().filter(|promise| Outcome::from(&promise.verdict) == outcome).count()
+        checked.promises.iter().filter(|promise| Outcome::from(&promise.verdict) == outcome).count()
     };
     let broken = count_of(Outcome::Broken);
     let inconclusive = count_of(Outcome::Inconclusive);
@@ -137,11 +137,11 @@ fn verdict(facts: &Facts, judged: &Judged, outcome: Outcome) -> String {
 }
 
 /// One line for each promise that did not hold, and for each figure over its budget.
-fn reasons(facts: &Facts, judged: &Judged) -> Vec<String> {
+fn reasons(facts: &Facts, checked: &Checked) -> Vec<String> {
     let mut reasons = Vec::new();
-    for judgement in &judged.promises {
-        let (title, _) = words::promise(judgement.promise);
-        match &judgement.verdict {
+    for assessment in &checked.promises {
+        let (title, _) = words::promise(assessment.promise);
+        match &assessment.verdict {
             Verdict::Held { .. } => {}
             Verdict::Violated(findings) => {
                 let first = findings.first().map_or("", |first| first.what.as_str());
@@ -202,9 +202,9 @@ fn about(facts: &Facts) -> String {
         html.push_str("</ul></section>");
     }
 
-    if !facts.untold.is_empty() {
+    if !facts.unreported.is_empty() {
         html.push_str("<section><h2>What could not be checked</h2><ul>");
-        for sentence in &facts.untold {
+        for sentence in &facts.unreported {
             html.push_str(&format!("<li>{}</li>", escape(sentence)));
         }
         html.push_str("</ul></section>");

@@ -9,7 +9,7 @@ use super::explain::{CUT_CHARS, cut, events};
 use super::words;
 use super::{Facts, Figure};
 use crate::history::History;
-use crate::promises::all::{Judged, Judgement};
+use crate::promises::all::{Assessment, Checked};
 use crate::promises::verdict::Verdict;
 
 /// A JUnit report: one suite, in it a test case for each promise and for each figure with a budget.
@@ -20,7 +20,7 @@ use crate::promises::verdict::Verdict;
 ///
 /// # Errors
 /// If it can't be written as XML.
-pub fn junit(facts: &Facts, history: &History, judged: &Judged) -> anyhow::Result<String> {
+pub fn junit(facts: &Facts, history: &History, checked: &Checked) -> anyhow::Result<String> {
     let name = format!("jam-chaos {}", facts.scenario);
     // A length that is negative or not finite is reported as 0.
     let length = Duration::try_from_secs_f64(facts.seconds).unwrap_or_default();
@@ -30,8 +30,8 @@ pub fn junit(facts: &Facts, history: &History, judged: &Judged) -> anyhow::Resul
     suite.add_property(("again", facts.again.as_str()));
 
     let class = format!("jam-chaos.{}", facts.scenario);
-    for judgement in &judged.promises {
-        let mut case = TestCase::new(judgement.promise, promise(facts, history, judgement));
+    for assessment in &checked.promises {
+        let mut case = TestCase::new(assessment.promise, promise(facts, history, assessment));
         case.set_classname(format!("{class}.promises"));
         suite.add_test_case(case);
     }
@@ -49,9 +49,9 @@ pub fn junit(facts: &Facts, history: &History, judged: &Judged) -> anyhow::Resul
 
 /// The JUnit status of a promise. A broken promise is a failure, and an inconclusive one is an
 /// error.
-fn promise(facts: &Facts, history: &History, judgement: &Judgement) -> TestCaseStatus {
-    let (_, means) = words::promise(judgement.promise);
-    match &judgement.verdict {
+fn promise(facts: &Facts, history: &History, assessment: &Assessment) -> TestCaseStatus {
+    let (_, means) = words::promise(assessment.promise);
+    match &assessment.verdict {
         Verdict::Held { .. } => TestCaseStatus::success(),
         Verdict::Violated(findings) => {
             let mut status = TestCaseStatus::non_success(NonSuccessKind::Failure);

@@ -1,7 +1,7 @@
 //! The outcome of a whole run.
 
 use super::Facts;
-use crate::promises::all::Judged;
+use crate::promises::all::Checked;
 use crate::promises::verdict::Verdict;
 
 /// The outcome of a run: the worst result among its promises and budgets.
@@ -17,10 +17,10 @@ pub enum Outcome {
 
 impl Outcome {
     /// Computes the outcome of a run.
-    pub fn of(facts: &Facts, judged: &Judged) -> Self {
-        if judged.broken() || facts.figures.iter().any(super::Figure::missed) {
+    pub fn of(facts: &Facts, checked: &Checked) -> Self {
+        if checked.broken() || facts.figures.iter().any(super::Figure::missed) {
             Self::Broken
-        } else if judged.held() && facts.untold.is_empty() {
+        } else if checked.held() && facts.unreported.is_empty() {
             Self::Held
         } else {
             Self::Inconclusive

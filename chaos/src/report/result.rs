@@ -10,7 +10,7 @@ use super::requests::{RequestOutcome, requests};
 use super::summary::Summary;
 use super::words;
 use crate::history::History;
-use crate::promises::all::{Judged, Judgement};
+use crate::promises::all::{Assessment, Checked};
 use crate::promises::verdict::Verdict;
 
 /// The result of a run as JSON:
@@ -27,8 +27,8 @@ use crate::promises::verdict::Verdict;
 /// totals       { seconds, nodes, clients, listeners, elections, log_entries,
 ///                operations: { kind: { outcome: count } }, faults: { kind: count } }
 /// ```
-pub fn result(facts: &Facts, history: &History, judged: &Judged) -> Value {
-    let outcome = Outcome::of(facts, judged);
+pub fn result(facts: &Facts, history: &History, checked: &Checked) -> Value {
+    let outcome = Outcome::of(facts, checked);
     let summary = Summary::of(history, &requests(history));
 
     let mut operations: BTreeMap<&String, BTreeMap<&str, usize>> = BTreeMap::new();
@@ -46,11 +46,11 @@ pub fn result(facts: &Facts, history: &History, judged: &Judged) -> Value {
         "again": facts.again,
         "versions": facts.versions.iter().cloned().collect::<BTreeMap<_, _>>(),
         "could_not": facts.could_not,
-        "untold": facts.untold,
+        "untold": facts.unreported,
         "outcome": outcome.name(),
         "exit_code": outcome.exit_code(),
-        "promises": judged.promises.iter().map(promise).collect::<Vec<_>>(),
-        "counters": judged.counters,
+        "promises": checked.promises.iter().map(promise).collect::<Vec<_>>(),
+        "counters": checked.counters,
         "figures": facts.figures,
         "totals": {
             "seconds": facts.seconds,
@@ -66,19 +66,19 @@ pub fn result(facts: &Facts, history: &History, judged: &Judged) -> Value {
 }
 
 /// The JSON record of a promise. It has the same keys for every verdict.
-fn promise(judgement: &Judgement) -> Value {
-    let (findings, why, judged): (&[_], &[_], _) = match &judgement.verdict {
-        Verdict::Held { judged } => (&[], &[], Some(judged)),
+fn promise(assessment: &Assessment) -> Value {
+    let (findings, why, checked): (&[_], &[_], _) = match &assessment.verdict {
+        Verdict::Held { checked } => (&[], &[], Some(checked)),
         Verdict::Violated(findings) => (findings, &[], None),
         Verdict::Inconclusive(why) => (&[], why, None),
     };
 
     json!({
-        "name": judgement.promise,
-        "verdict": Outcome::from(&judgement.verdict).name(),
+        "name": assessment.promise,
+        "verdict": Outcome::from(&assessment.verdict).name(),
         "findings": findings,
         "why": why,
-        "judged": judged,
-        "judged_what": words::judged(judgement.promise),
+        "judged": checked,
+        "judged_what": words::checked(assessment.promise),
     })
 }

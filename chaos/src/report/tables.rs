@@ -10,7 +10,7 @@ use super::summary::Summary;
 use super::text::{count, escape, moment, span, thousands};
 use super::words;
 use crate::history::{History, What};
-use crate::promises::all::Judged;
+use crate::promises::all::Checked;
 use crate::promises::verdict::Verdict;
 
 /// A finding in a table is cut to this length. It appears in full further down the page.
@@ -27,19 +27,22 @@ fn named(outcome: Outcome, word: &str) -> String {
 }
 
 /// Each promise, its meaning, and its verdict.
-pub(super) fn promises(judged: &Judged, firsts: &[First<'_>]) -> String {
+pub(super) fn promises(checked: &Checked, firsts: &[First<'_>]) -> String {
     let mut html = String::from(
         "<table class=\"promises\"><thead><tr><th>Promise</th><th>What it means</th><th>This run</th></tr></thead><tbody>",
     );
-    for judgement in &judged.promises {
-        let (title, means) = words::promise(judgement.promise);
-        let why = match &judgement.verdict {
-            Verdict::Held { judged } => {
-                let judged = thousands(i64::try_from(*judged).unwrap_or(i64::MAX));
-                format!("<div class=\"soft\">{judged} {}</div>", words::judged(judgement.promise))
+    for assessment in &checked.promises {
+        let (title, means) = words::promise(assessment.promise);
+        let why = match &assessment.verdict {
+            Verdict::Held { checked } => {
+                let checked = thousands(i64::try_from(*checked).unwrap_or(i64::MAX));
+                format!(
+                    "<div class=\"soft\">{checked} {}</div>",
+                    words::checked(assessment.promise)
+                )
             }
             Verdict::Violated(findings) => {
-                let first = firsts.iter().find(|first| first.promise == judgement.promise);
+                let first = firsts.iter().find(|first| first.promise == assessment.promise);
                 first.map_or_else(String::new, |first| {
                     format!(
                         "<div>{} <a href=\"#finding-{}\">{}</a></div>",
@@ -52,11 +55,11 @@ pub(super) fn promises(judged: &Judged, firsts: &[First<'_>]) -> String {
             Verdict::Inconclusive(why) => format!("<div>{}</div>", escape(&why.join("; "))),
         };
 
-        let badge = badge(Outcome::from(&judgement.verdict));
+        let badge = badge(Outcome::from(&assessment.verdict));
         html.push_str(&format!(
             "<tr><th scope=\"row\">{}<code>{}</code></th><td>{}</td><td>{badge}{why}</td></tr>",
             escape(&title),
-            escape(judgement.promise),
+            escape(assessment.promise),
             escape(means),
         ));
     }
@@ -155,11 +158,11 @@ pub(super) fn faults(history: &History) -> String {
 }
 
 /// How often the run reached each situation of interest.
-pub(super) fn counters(judged: &Judged) -> String {
+pub(super) fn counters(checked: &Checked) -> String {
     let mut html = String::from(
         "<table><thead><tr><th>Reached</th><th class=\"n\">times</th></tr></thead><tbody>",
     );
-    for (name, times) in judged.counters.iter() {
+    for (name, times) in checked.counters.iter() {
         let times = thousands(i64::try_from(times).unwrap_or(i64::MAX));
         html.push_str(&format!("<tr><td>{}</td><td class=\"n\">{times}</td></tr>", escape(name)));
     }

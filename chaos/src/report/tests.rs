@@ -4,7 +4,7 @@ use serde_json::json;
 
 use super::*;
 use crate::history::{Answer, Hex, History, ListenerSample, Phase, Request, Sound, Stretch, What};
-use crate::promises::all::{Bounds, Judged, judge};
+use crate::promises::all::{Bounds, Checked, check};
 use crate::promises::sometimes::Counters;
 use crate::promises::story::Story;
 use crate::promises::verdict::Verdict;
@@ -57,7 +57,7 @@ fn facts() -> Facts {
         links: vec![Link { text: "log & more".to_owned(), path: "logs/n 1.txt".to_owned() }],
         could_not: vec!["No <netem> in this kernel.".to_owned()],
         figures: vec![figure(Some(true))],
-        untold: Vec::new(),
+        unreported: Vec::new(),
     }
 }
 
@@ -67,8 +67,8 @@ fn figure(held: Option<bool>) -> Figure {
     Figure { name, value: 81.5, unit: "µs".to_owned(), budget, held }
 }
 
-fn judged(history: &History) -> Judged {
-    judge(history, &Bounds::default())
+fn checked(history: &History) -> Checked {
+    check(history, &Bounds::default())
 }
 
 /// The same run with an added event that breaks a promise.
@@ -79,12 +79,12 @@ fn broken() -> Story {
     story
 }
 
-fn inconclusive() -> Judged {
-    let promises = vec![crate::promises::all::Judgement {
+fn inconclusive() -> Checked {
+    let promises = vec![crate::promises::all::Assessment {
         promise: "progress",
         verdict: Verdict::Inconclusive(vec!["the run ended too soon".to_owned()]),
     }];
-    Judged { promises, counters: Counters::default() }
+    Checked { promises, counters: Counters::default() }
 }
 
 /// Panics unless it is well-formed XML: each element is closed where it must be.
@@ -108,10 +108,10 @@ fn assert_well_formed(xml: &str) {
 #[test]
 fn the_page_shows_every_part_of_a_run() {
     let story = story();
-    let judged = judged(&story.history);
-    assert!(judged.held(), "{}", judged.explain(&story.history));
+    let checked = checked(&story.history);
+    assert!(checked.held(), "{}", checked.explain(&story.history));
 
-    let page = html(&facts(), &story.history, &judged);
+    let page = html(&facts(), &story.history, &checked);
     assert_well_formed(&page);
     for expected in [
         "Every promise held.",
@@ -135,16 +135,16 @@ fn the_page_shows_every_part_of_a_run() {
         assert!(page.contains(expected), "{expected} is missing");
     }
 
-    for judgement in &judged.promises {
+    for assessment in &checked.promises {
         assert!(
-            page.contains(&format!("<code>{}</code>", judgement.promise)),
+            page.contains(&format!("<code>{}</code>", assessment.promise)),
             "{}",
-            judgement.promise
+            assessment.promise
         );
         assert!(
-            !words::promise(judgement.promise).1.is_empty(),
+            !words::promise(assessment.promise).1.is_empty(),
             "no words for {}",
-            judgement.promise
+            assessment.promise
         );
     }
 
@@ -159,11 +159,11 @@ fn the_page_shows_every_part_of_a_run() {
 #[test]
 fn a_broken_promise_is_explained_and_marked() {
     let story = broken();
-    let judged = judged(&story.history);
-    let page = html(&facts(), &story.history, &judged);
+    let checked = checked(&story.history);
+    let page = html(&facts(), &story.history, &checked);
     assert_well_formed(&page);
 
-    let count = format!("1 of {} promises broken.", judged.promises.len());
+    let count = format!("1 of {} promises broken.", checked.promises.len());
     for expected in [
         count.as_str(),
         "href=\"#finding-1\"",
@@ -245,7 +245,7 @@ fn many_operations_become_a_density() {
 #[test]
 fn the_exit_code_follows_the_worst_outcome() {
     let held = story();
-    let all = judged(&held.history);
+    let all = checked(&held.history);
     let report = result(&facts(), &held.history, &all);
     assert_eq!((&report["outcome"], &report["exit_code"]), (&json!("held"), &json!(0)));
     assert_eq!(
@@ -256,14 +256,16 @@ fn the_exit_code_follows_the_worst_outcome() {
     assert_eq!(report["promises"].as_array().map(Vec::len), Some(all.promises.len()));
 
     let bad = broken();
-    let report = result(&facts(), &bad.history, &judged(&bad.history));
+    let report = result(&facts(), &bad.history, &checked(&bad.history));
     assert_eq!((&report["outcome"], &report["exit_code"]), (&json!("broken"), &json!(1)));
     let promises = report["promises"].as_array().expect("a list");
-    let judgement =
-        promises.iter().find(|judgement| judgement["verdict"] == "broken").expect("one is broken");
-    assert_eq!(judgement["name"], "acknowledged");
+    let assessment = promises
+        .iter()
+        .find(|assessment| assessment["verdict"] == "broken")
+        .expect("one is broken");
+    assert_eq!(assessment["name"], "acknowledged");
     assert!(
-        judgement["findings"][0]["what"].as_str().is_some_and(|what| what.contains("keep song"))
+        assessment["findings"][0]["what"].as_str().is_some_and(|what| what.contains("keep song"))
     );
 
     let report = result(&facts(), &History::default(), &inconclusive());
@@ -271,19 +273,19 @@ fn the_exit_code_follows_the_worst_outcome() {
     assert_eq!(report["promises"][0]["why"], json!(["the run ended too soon"]));
 
     let over = Facts { figures: vec![figure(Some(false))], ..facts() };
-    let report = result(&over, &held.history, &judged(&held.history));
+    let report = result(&over, &held.history, &checked(&held.history));
     assert_eq!((&report["outcome"], &report["exit_code"]), (&json!("broken"), &json!(1)));
 }
 
 #[test]
 fn junit_has_a_case_for_each_promise() {
-    let read = |history: &History, judged: &Judged, facts: &Facts| {
-        let xml = junit(facts, history, judged).expect("it is written");
+    let read = |history: &History, checked: &Checked, facts: &Facts| {
+        let xml = junit(facts, history, checked).expect("it is written");
         quick_junit::Report::deserialize_from_str(&xml).expect("it is read")
     };
 
     let bad = broken();
-    let all = judged(&bad.history);
+    let all = checked(&bad.history);
     let report = read(&bad.history, &all, &facts());
     // And one for the figure.
     let tests = all.promises.len() + 1;

@@ -70,7 +70,7 @@ pub(super) fn promise(name: &str) -> (String, &'static str) {
 }
 
 /// The words that follow the number of checks made for a promise.
-pub(super) fn judged(name: &str) -> &'static str {
+pub(super) fn checked(name: &str) -> &'static str {
     match name {
         "agreement" => "log entries compared",
         "acknowledged" | "order" => "answers judged",

@@ -92,7 +92,9 @@ impl CopyCounter {
             state.has_moved_to_store && entry.index.is_multiple_of(CHECK_ALL_EVERY);
         if changes_members || is_periodic_check {
             let kept = shard.tracks().map(|(id, _)| *id).filter(|id| !shard.is_lost(id));
-            tracks.extend(kept.filter(|id| shard.is_queued(*id) || !shard.is_deferred(id)));
+            tracks.extend(kept.filter(|id| {
+                shard.is_queued(*id) || !shard.deferred_tracks().is_deferred(shard.core(), id)
+            }));
         }
         if tracks.is_empty() {
             return None;
@@ -194,7 +196,7 @@ fn parse_voter_sets(membership: &str) -> Option<Vec<Vec<u64>>> {
     for set in sets.split("},{") {
         // `Voting::read` merges all sets, so it is given one at a time.
         let voting = Voting::read(&format!("{{voters:[{set}], learners:["))?;
-        voter_sets.push(voting.places.into_values().collect());
+        voter_sets.push(voting.node_ids.into_values().collect());
     }
     Some(voter_sets)
 }

@@ -79,17 +79,17 @@ impl Disk {
     ///
     /// That operation is left half done, and all later ones fail. Once the step is over, the caller
     /// ends the process with [`SimHosts::cut_power`](super::SimHosts::cut_power).
-    pub fn light_fuse(&self, nth_write: u64) {
+    pub fn cut_power_at_write(&self, nth_write: u64) {
         self.schedule_power_cut(nth_write);
     }
 
-    /// The implementation of [`Disk::light_fuse`], which documents it.
+    /// The implementation of [`Disk::cut_power_at_write`], which documents it.
     pub(crate) fn schedule_power_cut(&self, nth_write: u64) {
         self.state().faults.writes_until_power_cut = Some(nth_write.max(1));
     }
 
     /// Whether the disk is powered off.
-    pub fn is_dark(&self) -> bool {
+    pub fn is_powered_off(&self) -> bool {
         self.is_powered_off()
     }
 

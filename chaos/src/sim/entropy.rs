@@ -76,7 +76,7 @@ pub const SEED_VARIABLE: &str = "JAM_SIM_SEED";
 
 /// Begins a simulation if [`SEED_VARIABLE`] holds a seed. `main` must call this first, because
 /// whatever is drawn once per process must be drawn afterwards.
-pub fn begin_as_told() {
+pub fn begin_from_env() {
     if let Some(seed) = std::env::var(SEED_VARIABLE).ok().and_then(|seed| seed.parse().ok()) {
         begin(seed);
     }

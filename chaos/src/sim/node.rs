@@ -202,7 +202,7 @@ impl SimNode {
         .await;
 
         let why = result.err().map_or_else(String::new, |error| format!("{error:#}"));
-        tracing::info!(place = self.node_id, why, "the node ended");
+        tracing::info!(node_id = self.node_id, why, "the node ended");
         self.recorder.sometimes(&format!("a node stopped by itself: {}", first_clause(&why)));
 
         // The simulated operator follows the instructions in the node's error message.
@@ -304,7 +304,7 @@ pub(super) fn base_config(
     timing: Timing,
 ) -> Config {
     Config {
-        place: node_id,
+        node_id,
         data,
         listen: SocketAddr::from(([0, 0, 0, 0], PORT)),
         advertise: address(node_id),

@@ -14,7 +14,7 @@ use super::plan::{CLIENTS, DESKS, LISTENERS, Plan};
 use super::stage;
 use super::time::Time;
 use crate::history::{History, What};
-use crate::promises::all::{Bounds, Judged, judge};
+use crate::promises::all::{Bounds, Checked, check};
 use crate::promises::backups;
 use crate::promises::sometimes::Counters;
 use crate::report::{self, Facts, Link};
@@ -63,7 +63,7 @@ pub struct Outcome {
 
 struct CheckedHistory {
     history: History,
-    verdicts: Judged,
+    verdicts: Checked,
 }
 
 /// A simulation that is running in a child process.
@@ -124,12 +124,12 @@ impl Run {
         let bytes = std::fs::read(&outcome.history).context("the simulation left no history")?;
         outcome.digest = blake3::hash(&bytes).to_hex().to_string();
         let history = History::read(bytes.as_slice())?;
-        let verdicts = judge(&history, &checker_bounds(&outcome.plan));
+        let verdicts = check(&history, &checker_bounds(&outcome.plan));
 
         let answers =
             history.records.iter().filter(|record| matches!(record.what, What::Answered { .. }));
         outcome.commands = answers.count();
-        let lacks_backups = outcome.plan.backups && !backups::is_told(&history);
+        let lacks_backups = outcome.plan.backups && !backups::is_recorded(&history);
         outcome.ending = ending(&verdicts, lacks_backups);
         outcome.explained = verdicts.explain(&history);
         outcome.counters = verdicts.counters.clone();
@@ -234,7 +234,7 @@ fn checker_bounds(plan: &Plan) -> Bounds {
 }
 
 /// Sums up the verdicts. `lacks_backups` means that backups were planned, but none was taken.
-fn ending(verdicts: &Judged, lacks_backups: bool) -> Ending {
+fn ending(verdicts: &Checked, lacks_backups: bool) -> Ending {
     if verdicts.broken() {
         return Ending::Broken;
     }

@@ -27,7 +27,7 @@ pub fn song(number: usize, frames: usize) -> Vec<f32> {
 
 /// The decoded content of a frame.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub enum Told {
+pub enum Decoded {
     /// The frame is silent.
     Silence,
     /// The song's number, and the position in it from 0 to 1.
@@ -37,9 +37,9 @@ pub enum Told {
 }
 
 /// Decodes a frame.
-pub fn read(left: f32, right: f32) -> Told {
+pub fn read(left: f32, right: f32) -> Decoded {
     if left.abs().max(right.abs()) < LEVEL * SILENT {
-        return Told::Silence;
+        return Decoded::Silence;
     }
 
     let position = (f64::from(left) / f64::from(right) + 1.0) / RANGE;
@@ -47,9 +47,9 @@ pub fn read(left: f32, right: f32) -> Told {
     let share = (position - number - (1.0 - USED) / 2.0) / USED;
     let is_song = right > 0.0 && (0.0..SONGS as f64).contains(&number);
     if is_song && (-0.001..1.001).contains(&share) {
-        Told::Song(number as usize, share.clamp(0.0, 1.0))
+        Decoded::Song(number as usize, share.clamp(0.0, 1.0))
     } else {
-        Told::Other
+        Decoded::Other
     }
 }
 
@@ -64,7 +64,7 @@ mod tests {
             let song = song(number, frames);
             for gain in [1.0, 0.3, 0.02] {
                 for (position, frame) in song.chunks_exact(2).enumerate() {
-                    let Told::Song(found, share) = read(frame[0] * gain, frame[1] * gain) else {
+                    let Decoded::Song(found, share) = read(frame[0] * gain, frame[1] * gain) else {
                         panic!("frame {position} of {number} at {gain}");
                     };
                     assert_eq!(found, number);
@@ -77,9 +77,9 @@ mod tests {
 
     #[test]
     fn silence_and_mixtures_are_not_songs() {
-        assert_eq!(read(0.0, 0.0), Told::Silence);
-        assert_eq!(read(0.001, 0.002), Told::Silence);
-        assert_eq!(read(0.3, -0.3), Told::Other);
-        assert_eq!(read(0.3, 0.0), Told::Other);
+        assert_eq!(read(0.0, 0.0), Decoded::Silence);
+        assert_eq!(read(0.001, 0.002), Decoded::Silence);
+        assert_eq!(read(0.3, -0.3), Decoded::Other);
+        assert_eq!(read(0.3, 0.0), Decoded::Other);
     }
 }

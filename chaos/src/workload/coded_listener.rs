@@ -2,7 +2,7 @@
 //! other sound.
 
 use crate::history::{Hex, Sound, Stretch};
-use crate::sound::coded_pcm::{Told, read};
+use crate::sound::coded_pcm::{Decoded, read};
 
 /// Two frames belong to one stretch if the position in the song has advanced with time, within this
 /// tolerance. It is less than one frame.
@@ -61,9 +61,9 @@ impl CodedListener {
         for (number, frame) in sound.chunks_exact(2).enumerate() {
             let at_ns = at_ns + number as f64 * frame_ns;
             let (kind, position_ns) = match read(frame[0], frame[1]) {
-                Told::Silence => (Kind::Silence, 0.0),
-                Told::Other => (Kind::Other, 0.0),
-                Told::Song(number, share) => match self.songs.get(number) {
+                Decoded::Silence => (Kind::Silence, 0.0),
+                Decoded::Other => (Kind::Other, 0.0),
+                Decoded::Song(number, share) => match self.songs.get(number) {
                     Some(song) => (Kind::Song(number), share * song.length_ns),
                     None => (Kind::Other, 0.0),
                 },

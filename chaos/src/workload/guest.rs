@@ -62,7 +62,7 @@ pub async fn dialer(
                 invitation(name, &Purpose::Room(room.clone(), Role::Listener), &mut random);
             let token = RefreshToken::from_wire(&guest.refresh_token)?;
 
-            let node = cluster.door();
+            let node = cluster.client();
             let entering = async {
                 node.accounts().invite(invite).await?;
                 node.auth().enter(guest).await

@@ -15,9 +15,9 @@ const LOG_IN: &str = "fetch('/web/session', { method: 'POST', headers: { 'conten
 
 /// How long the music plays after each command.
 const STEP_SECS: f64 = 3.0;
-/// The page is judged by one second near the end of a step, when the command has taken effect.
-const JUDGED_FROM_END_NS: f64 = 1.5e9;
-const JUDGED_NS: f64 = 1e9;
+/// The page is checked by one second near the end of a step, when the command has taken effect.
+const CHECKED_FROM_END_NS: f64 = 1.5e9;
+const CHECKED_NS: f64 = 1e9;
 /// No sample of silence is louder.
 const SILENCE_MAX: f32 = 2.0;
 
@@ -68,12 +68,12 @@ fn a_page_takes_the_sound_counts_a_play_and_gives_the_sound_back() -> Result<()>
 
     let (recording, _) = page.close()?;
     for (step, end_ns) in steps.iter().zip(ends_ns) {
-        let from_ns = end_ns - JUDGED_FROM_END_NS;
+        let from_ns = end_ns - CHECKED_FROM_END_NS;
         let from = recording.frame_at(from_ns) as usize;
-        let until = recording.frame_at(from_ns + JUDGED_NS) as usize;
-        let judged = recording.samples.get(from..until).context("the recording is too short")?;
+        let until = recording.frame_at(from_ns + CHECKED_NS) as usize;
+        let checked = recording.samples.get(from..until).context("the recording is too short")?;
 
-        let sounds = judged.iter().any(|sample| sample.abs() > SILENCE_MAX);
+        let sounds = checked.iter().any(|sample| sample.abs() > SILENCE_MAX);
         ensure!(sounds == step.page_sounds, "after {:?}", step.command);
     }
     home.expect_speakers(&["laptop"])

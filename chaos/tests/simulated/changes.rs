@@ -123,7 +123,7 @@ struct Jam {
     listening: Listening,
     room: Room,
     changes: VecDeque<Change>,
-    judged: usize,
+    checked: usize,
 }
 
 /// When a change takes effect in the room, and until when the sound may still differ.
@@ -179,7 +179,7 @@ impl Jam {
             by: "ann".into(),
             kind: created,
         });
-        let (changes, judged) = (VecDeque::new(), 0);
+        let (changes, checked) = (VecDeque::new(), 0);
         Self {
             stage,
             player,
@@ -187,7 +187,7 @@ impl Jam {
             listening,
             room: room.expect("it begins one"),
             changes,
-            judged,
+            checked,
         }
     }
 
@@ -202,7 +202,7 @@ impl Jam {
             by: "ann".into(),
             kind,
         };
-        self.room.fold(&event).expect("events follow each other");
+        self.room.apply(&event).expect("events follow each other");
         let room = Arc::new(self.room.clone());
         self.inputs.room.store(Some(room.clone()));
         self.player.changed(event.stamp);
@@ -281,7 +281,7 @@ impl Jam {
             let is_fading =
                 self.changes.iter().any(moves) || entry_at(at_ns - FADE_NS) != entry_at(at_ns + MS);
             assert!(is_due || is_fading, "at {at_ns} ns {due:?} is due, and heard is {heard:?}");
-            self.judged += 1;
+            self.checked += 1;
             at_ns += MS;
         }
     }
@@ -339,5 +339,5 @@ fn every_key_is_heard_at_its_frame_however_quickly_they_follow() {
     assert!(status.response.changes > pressed as u64, "{:?}", status.response);
     let steepest = jam.listening.0.lock().expect("nobody panicked").2;
     assert!(steepest < STEP_MAX, "a click of {steepest}");
-    assert!(jam.judged as i64 > 5 * pressed, "{} ms were judged", jam.judged);
+    assert!(jam.checked as i64 > 5 * pressed, "{} ms were judged", jam.checked);
 }

@@ -6,7 +6,7 @@ use std::process::Command;
 
 use expect_test::expect_file;
 use jam_chaos::history::History;
-use jam_chaos::promises::all::{Bounds, judge};
+use jam_chaos::promises::all::{Bounds, check};
 
 /// An improved checker may report more. Then update this test, and say why in the commit.
 #[test]
@@ -18,7 +18,7 @@ fn an_earlier_history_gets_the_same_verdict() {
     // These are the checks of `jam-chaos sim`.
     let mut bounds = Bounds::default();
     (bounds.shared_time.slack_ns, bounds.hearing.slack_ns) = (1_000_000, 1_000_000);
-    let judged = judge(&history, &bounds);
-    let judged = serde_json::to_string_pretty(&judged.promises).expect("plain data");
-    expect_file!["../fixtures/judged.json"].assert_eq(&format!("{judged}\n"));
+    let checked = check(&history, &bounds);
+    let checked = serde_json::to_string_pretty(&checked.promises).expect("plain data");
+    expect_file!["../fixtures/judged.json"].assert_eq(&format!("{checked}\n"));
 }

@@ -259,10 +259,13 @@ fn the_demo_plays_on_a_machine_without_a_sound_card() {
     demo.args(["--for", "2"]).env("JAM_BIN", bin()).env("ALSA_CONFIG_PATH", &config);
     demo.env("HOME", folder.path()).env("TMPDIR", folder.path()).stdin(Stdio::null());
     let output = demo.output().expect("it runs");
-    let (said, told) = (stdout(&output), stderr(&output));
-    assert!(output.status.success(), "{said}\n{told}");
-    assert!(said.contains("No sound card here: playing into the virtual device"), "{said}\n{told}");
-    assert!(!told.contains("ALSA"), "{told}");
+    let (said, reported) = (stdout(&output), stderr(&output));
+    assert!(output.status.success(), "{said}\n{reported}");
+    assert!(
+        said.contains("No sound card here: playing into the virtual device"),
+        "{said}\n{reported}"
+    );
+    assert!(!reported.contains("ALSA"), "{reported}");
     let left = fs::read_dir(folder.path()).expect("a folder").flatten();
     let left: Vec<_> =
         left.map(|one| one.file_name()).filter(|name| name != "asound.conf").collect();

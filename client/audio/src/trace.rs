@@ -7,7 +7,7 @@ use std::path::Path;
 use std::sync::mpsc::{Receiver, SyncSender, TrySendError, sync_channel};
 use std::thread::JoinHandle;
 
-use jam_proto::place;
+use jam_proto::node_id;
 use jam_proto::sync::DeviceClock;
 
 use super::report::Report;
@@ -112,7 +112,7 @@ impl Trace {
             error_ns: report.error_ns,
             bound_ns: context.view.map(|view| view.bound_ns),
             state: report.state.as_str(),
-            leader: context.view.and_then(|view| view.leader).map(place::of),
+            leader: context.view.and_then(|view| view.leader).map(node_id::of),
             term: context.view.map(|view| view.term),
             epoch: context.view.map(|view| view.epoch),
             buffer_ms: context.buffer_ms,

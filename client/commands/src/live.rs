@@ -134,7 +134,7 @@ impl LiveCommand<'_> {
         };
 
         loop {
-            let mut client = self.target.cluster.door().service(LiveChunksClient::new);
+            let mut client = self.target.cluster.client().service(LiveChunksClient::new);
             // A failed call is retried. If the stream itself has failed, the room's event says why.
             let list = client.fetch(request.clone()).await.map(tonic::Response::into_inner);
             match list {

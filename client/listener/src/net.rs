@@ -5,6 +5,5 @@ pub mod invite_link;
 pub mod login;
 pub(crate) mod met_by_tls;
 pub mod news;
-pub mod node_id;
 pub mod reachable;
 pub mod session;

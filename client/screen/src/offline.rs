@@ -252,12 +252,12 @@ impl OfflinePlayer {
         };
         let song = song.map(|download| download.song.clone());
         let by = self.user.clone();
-        let kind = self.room.judge(command, &by, song, effective_at)?;
+        let kind = self.room.validate(command, &by, song, effective_at)?;
 
         let revision = Revision(self.room.revision().0 + 1);
         let event = kind.map(|kind| Event { revision, stamp, effective_at, by, kind });
         if let Some(event) = &event {
-            Arc::make_mut(&mut self.room).fold(event).expect("the event has the next revision");
+            Arc::make_mut(&mut self.room).apply(event).expect("the event has the next revision");
         }
         Ok(event)
     }

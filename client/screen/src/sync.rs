@@ -2,7 +2,7 @@
 
 use jam_audio::{ClockView, PlayerState, PlayerStatus};
 use jam_listener::print::text;
-use jam_proto::place;
+use jam_proto::node_id;
 use serde_json::{Value, json};
 
 /// A leader answers every second. After this long without an answer, the clock is in holdover.
@@ -79,7 +79,7 @@ impl Sync<'_> {
         json!({
             "event": "sync",
             "state": state,
-            "leader": self.clock.and_then(|clock| clock.leader).map(place::of),
+            "leader": self.clock.and_then(|clock| clock.leader).map(node_id::of),
             "epoch": self.clock.map(|clock| clock.epoch),
             "unheard_ns": self.unheard_ns(),
             "bound_ns": self.clock.map(|clock| clock.bound_ns),

@@ -20,13 +20,13 @@ async fn listen_until(user: &User, before: &str, event: &'static str) -> (Child,
     shell.env("JAM_CACHE_DIR", user.path().join("cache"));
     let mut child =
         shell.stdin(Stdio::null()).stdout(Stdio::piped()).spawn().expect("a shell starts");
-    let told = BufReader::new(child.stdout.take().expect("piped"));
-    let told = tokio::task::spawn_blocking(move || {
-        let lines = told.lines().map(|line| line.expect("UTF-8"));
+    let reported = BufReader::new(child.stdout.take().expect("piped"));
+    let reported = tokio::task::spawn_blocking(move || {
+        let lines = reported.lines().map(|line| line.expect("UTF-8"));
         let mut lines = lines.map(|line| serde_json::from_str::<Value>(&line).expect("JSON"));
         lines.find(|line| line["event"] == event).expect("it is told")
     });
-    (child, told.await.expect("joined"))
+    (child, reported.await.expect("joined"))
 }
 
 fn end(mut child: Child) {
@@ -59,9 +59,9 @@ async fn a_signal_that_was_ignored_at_startup_stays_ignored() {
 async fn the_listener_reports_which_address_does_not_answer() {
     let node = FakeNode::start().await;
     let user = User::of(&[&node]);
-    let (child, told) = listen_until(&user, "true", "unheard").await;
-    assert_eq!((&told["why"], &told["has_time"]), (&"nobody".into(), &false.into()));
-    assert_eq!(told["silent"][0]["address"], node.address());
+    let (child, reported) = listen_until(&user, "true", "unheard").await;
+    assert_eq!((&reported["why"], &reported["has_time"]), (&"nobody".into(), &false.into()));
+    assert_eq!(reported["silent"][0]["address"], node.address());
     end(child);
 }
 
@@ -73,9 +73,9 @@ async fn the_log_file_records_the_listeners_progress() {
     let before = format!("export JAM_LOG_FILE={}", log.display());
     let (child, _) = listen_until(&user, &before, "unheard").await;
     end(child);
-    let told = std::fs::read_to_string(log).expect("there is a log");
+    let reported = std::fs::read_to_string(log).expect("there is a log");
     for what in ["received the room's state", "a node sends the room's events", &node.address()] {
-        assert!(told.contains(what), "{what} is not in\n{told}");
+        assert!(reported.contains(what), "{what} is not in\n{reported}");
     }
-    assert!(!told.contains("Friday"), "it names the room:\n{told}");
+    assert!(!reported.contains("Friday"), "it names the room:\n{reported}");
 }

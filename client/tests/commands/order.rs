@@ -95,8 +95,11 @@ async fn a_dry_run_says_what_would_be_added_and_adds_nothing() {
     silence.resize(84, 0);
     let (song, text) = (user.file("quiet.wav", &silence), user.file("notes.txt", b"no song"));
     let before = node.submits();
-    let told = user.jam(&["add", "--dry-run", &song]).await.json();
-    assert_eq!((told["title"].as_str(), told["bytes_to_send"].as_u64()), (Some("quiet"), Some(84)));
+    let reported = user.jam(&["add", "--dry-run", &song]).await.json();
+    assert_eq!(
+        (reported["title"].as_str(), reported["bytes_to_send"].as_u64()),
+        (Some("quiet"), Some(84))
+    );
     assert_eq!(user.jam(&["add", "--dry-run", &song, &text]).await.error(), "some_failed");
     assert_eq!((node.submits(), node.titles(&room).len()), (before, 1));
     user.jam(&["add", &song]).await;
@@ -111,7 +114,7 @@ async fn an_awaited_event_is_printed_when_it_happens() {
     let mut happened = std::pin::pin!(happened);
     // Another user adds songs, which must not end the wait, and sends commands until the waiter
     // sees one.
-    let told = loop {
+    let reported = loop {
         tokio::select! {
             ran = &mut happened => break ran,
             _ = async {
@@ -120,8 +123,8 @@ async fn an_awaited_event_is_printed_when_it_happens() {
             } => {}
         }
     };
-    assert_eq!(told.code(), 0);
-    let event = told.json()["event"].clone();
+    assert_eq!(reported.code(), 0);
+    let event = reported.json()["event"].clone();
     assert!(event == "paused" || event == "played", "{event}");
 
     let nothing = user.jam(&["wait", "room", "--for", "0.1"]).await;

@@ -104,8 +104,8 @@ async fn a_log_file_gets_internal_messages_and_may_be_full() {
         let ran = user.jam_with(&variables, &["outputs"]).await;
         assert_eq!((ran.code(), &*ran.stderr()), (0, ""), "{path}");
     }
-    let told = std::fs::read_to_string(&log).expect("there is a log");
-    assert!(told.contains("ALSA: "), "{told}");
+    let reported = std::fs::read_to_string(&log).expect("there is a log");
+    assert!(reported.contains("ALSA: "), "{reported}");
     let nowhere = [("JAM_LOG_FILE", "/nowhere/jam.log")];
     assert_eq!(user.jam_with(&nowhere, &["outputs"]).await.error(), "local");
 }

@@ -27,7 +27,7 @@ pub(crate) fn start_station(room: &mut Room) -> Event {
     let kind = EventKind::LiveChanged { change: Change::Started, live, problem: String::new() };
     let revision = Revision(room.revision().0 + 1);
     let event = Event { revision, stamp: at, effective_at: at, by: "bob".into(), kind };
-    room.fold(&event).expect("it is the next one");
+    room.apply(&event).expect("it is the next one");
     event
 }
 

@@ -171,11 +171,11 @@ async fn songs_that_are_gone_keep_no_other_song_waiting() {
     let mut listening = Listening::start(folder.path(), vec![address], wishes);
     listening.until_here(&song.track(), 0, FRAMES).await;
     // Each missing song is reported once.
-    let mut told = 0;
+    let mut reported = 0;
     while let Ok(news) = listening.news.try_recv() {
-        told += usize::from(matches!(news, News::Trouble(_)));
+        reported += usize::from(matches!(news, News::Trouble(_)));
     }
-    assert!((1..=12).contains(&told), "{told}");
+    assert!((1..=12).contains(&reported), "{reported}");
 }
 
 #[tokio::test]

@@ -140,7 +140,7 @@ fn snapshot(revision: u64) -> Kind {
 
 fn room_at(revision: u64) -> Room {
     let mut room = Room::begin(&event(1)).expect("a created event");
-    (2..=revision).for_each(|next| room.fold(&event(next)).expect("in order"));
+    (2..=revision).for_each(|next| room.apply(&event(next)).expect("in order"));
     room
 }
 
@@ -150,13 +150,13 @@ fn events(revisions: std::ops::RangeInclusive<u64>) -> Kind {
 }
 
 async fn revisions_until(news: &mut mpsc::Receiver<News>, revision: u64) -> Vec<u64> {
-    let mut told = Vec::new();
-    while told.last() != Some(&revision) {
+    let mut reported = Vec::new();
+    while reported.last() != Some(&revision) {
         if let News::Happened(event) = news.recv().await.expect("the follower lives") {
-            told.push(event.revision.0);
+            reported.push(event.revision.0);
         }
     }
-    told
+    reported
 }
 
 #[tokio::test]
@@ -283,16 +283,16 @@ async fn news_until(
     });
 
     let following = tokio::spawn(follower.run());
-    let mut told = Vec::new();
+    let mut reported = Vec::new();
     loop {
         let next = news.recv().await.expect("the follower lives");
         match &next {
             News::Snapshot { .. } => nodes.learn(node(&other).await),
-            other => told.push(format!("{other:?}")),
+            other => reported.push(format!("{other:?}")),
         }
         if until(&next) {
             following.abort();
-            return told;
+            return reported;
         }
     }
 }
@@ -302,10 +302,10 @@ async fn a_node_that_is_cut_off_is_left_for_one_that_is_not() {
     let cut_off = vec![hello_of(1, None, 5), snapshot(2), progress(2, 5, Some(1200))];
     let healthy = vec![hello_of(2, None, 6), events(3..=3)];
     let heard = |news: &News| matches!(news, News::Happened(_));
-    let told = news_until(cut_off, healthy, Commits::default(), heard).await;
-    assert_eq!(told[0], format!("{:?}", News::Following { node: 1, again: false }));
+    let reported = news_until(cut_off, healthy, Commits::default(), heard).await;
+    assert_eq!(reported[0], format!("{:?}", News::Following { node: 1, again: false }));
     let changed = News::Changed { from: 1, to: 2, why: Outdated::CutOff };
-    assert!(told.contains(&format!("{changed:?}")), "{told:?}");
+    assert!(reported.contains(&format!("{changed:?}")), "{reported:?}");
 }
 
 #[tokio::test]
@@ -314,9 +314,10 @@ async fn a_lagging_node_is_left_for_a_current_one() {
     commits.name(9, Instant::now() - BEHIND_MAX);
     let late = vec![hello_of(1, None, 5), snapshot(2), progress(2, 8, None)];
     let prompt = vec![hello_of(2, None, 9), events(3..=3)];
-    let told = news_until(late, prompt, commits, |news| matches!(news, News::Happened(_))).await;
+    let reported =
+        news_until(late, prompt, commits, |news| matches!(news, News::Happened(_))).await;
     let changed = News::Changed { from: 1, to: 2, why: Outdated::Lags };
-    assert!(told.contains(&format!("{changed:?}")), "{told:?}");
+    assert!(reported.contains(&format!("{changed:?}")), "{reported:?}");
 }
 
 #[tokio::test]
@@ -324,8 +325,8 @@ async fn the_follower_stays_with_its_node_if_no_other_is_better() {
     let cut_off = vec![hello_of(1, Some(1200), 5), snapshot(2)];
     let as_well = vec![hello_of(2, Some(1300), 6), events(3..=3)];
     let stays = |news: &News| matches!(news, News::Outdated { .. });
-    let told = news_until(cut_off, as_well, Commits::default(), stays).await;
+    let reported = news_until(cut_off, as_well, Commits::default(), stays).await;
     let outdated = News::Outdated { node: 1, why: Outdated::CutOff };
-    assert_eq!(told.last(), Some(&format!("{outdated:?}")));
-    assert!(!told.iter().any(|news| news.starts_with("Happened")), "{told:?}");
+    assert_eq!(reported.last(), Some(&format!("{outdated:?}")));
+    assert!(!reported.iter().any(|news| news.starts_with("Happened")), "{reported:?}");
 }

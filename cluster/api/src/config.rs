@@ -27,7 +27,7 @@ use clap::{Parser, ValueEnum};
 use jam_engine::raft::handle::Timing;
 use jam_link::Detours;
 use jam_proto::level::FeatureLevel;
-use jam_proto::limits::PLACE_MAX;
+use jam_proto::limits::NODE_ID_MAX;
 use jam_store::StoreUrl;
 
 use access::Port;
@@ -58,7 +58,7 @@ const DEFAULT_WORKERS_MAX: usize = 4;
 #[command(mut_args = help::with_heading)]
 pub struct Args {
     /// This node's id in --peers
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=PLACE_MAX))]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=NODE_ID_MAX))]
     pub id: u64,
     /// The folder for this node's data
     #[arg(long, value_name = "DIR")]
@@ -200,7 +200,7 @@ pub enum LogFormat {
 #[derive(Clone, Debug)]
 pub struct Config {
     /// This node's id, as given by `--id`.
-    pub place: u64,
+    pub node_id: u64,
     /// The data folder.
     pub data: PathBuf,
     /// The address of the client port.
@@ -287,7 +287,7 @@ impl Args {
         let access = self.check_access(addresses, &advertise, exceptions)?;
 
         Ok(Config {
-            place: self.id,
+            node_id: self.id,
             data: self.data,
             listen: addresses.clients,
             advertise,

@@ -36,7 +36,7 @@ use hyper::service::{Service, service_fn};
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::server::conn::auto::Builder;
 use jam_engine::net::credential::LogLimit;
-use jam_engine::net::send_budget::{Line, Lines};
+use jam_engine::net::send_budget::{SendBudget, SendBudgets};
 use jam_link::tls::Acceptor;
 use jam_world::{Clock, Listener};
 use tokio::sync::watch;
@@ -57,7 +57,7 @@ pub use descriptors::{check_descriptors, reserve_for_clients};
 pub use jam_engine::net::prefix::RemoteAddress;
 pub use proxies::Proxies;
 pub use slots::CLIENTS_MAX;
-pub use slots::{Full, STRANGERS_MAX, STRANGERS_PER_ADDRESS, Who};
+pub use slots::{Full, UNAUTHENTICATED_MAX, UNAUTHENTICATED_PER_ADDRESS, Who};
 pub(crate) use tasks::ShareOwner;
 pub use tasks::Tasks;
 
@@ -102,7 +102,7 @@ impl Default for Rules {
 pub async fn serve(
     listener: Box<dyn Listener>,
     handler: Handler,
-    budgets: Arc<Lines>,
+    budgets: Arc<SendBudgets>,
     rules: Rules,
     clock: Arc<dyn Clock>,
     mut stop: watch::Receiver<bool>,
@@ -131,7 +131,7 @@ pub async fn serve(
 /// The state that all connections of a port share.
 struct Server {
     handler: Handler,
-    budgets: Arc<Lines>,
+    budgets: Arc<SendBudgets>,
     rules: Rules,
     shares: Arc<Shares>,
     /// Rate-limits the log lines about refused connections.
@@ -245,7 +245,7 @@ impl Server {
         tasks: Tasks,
         connection: Connection,
         visit: &Visit,
-        budget: &Line,
+        budget: &SendBudget,
         mut stop: watch::Receiver<bool>,
     ) {
         let closing = budget.closing();

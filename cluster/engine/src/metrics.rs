@@ -126,9 +126,9 @@ impl Metrics {
         self.failed.inc_by(outcome.is_err().into());
     }
 
-    /// Records the round-trip time of a clock probe to the node whose `--id` is `place`.
-    pub fn round_trip(&self, place: u64, took: Duration) {
-        self.round_trips.with_label_values(&[place.to_string()]).observe(took.as_secs_f64());
+    /// Records the round-trip time of a clock probe to the node whose `--id` is `node_id`.
+    pub fn round_trip(&self, node_id: u64, took: Duration) {
+        self.round_trips.with_label_values(&[node_id.to_string()]).observe(took.as_secs_f64());
     }
 
     /// Records how long this node, as the leader, took to commit a proposal.

@@ -311,7 +311,7 @@ impl Directory {
     /// Describes this node and its host, if `jam host --join` runs it. The founder is left out,
     /// because its rights do not come from a token.
     async fn hosting(&self) -> Result<Option<HostingNode>, ApiError> {
-        let node = jam_proto::place::of(self.group.status().id);
+        let node = jam_proto::node_id::of(self.group.status().id);
         let hosted = self.hosted().await?;
         if node == FOUNDER_NODE_ID {
             return Ok(None);

@@ -248,7 +248,7 @@ impl Blobs {
             world: world.clone(),
             store: Arc::new(Store::open(world, data, packs.room.clone())?),
             packs,
-            is_edge: jam_proto::place::is_edge(cluster.own_id()),
+            is_edge: jam_proto::node_id::is_edge(cluster.own_id()),
             home: watch::Sender::default(),
             outage: watch::Sender::default(),
             cache: cache::Cache::new(),

@@ -53,9 +53,9 @@ impl NodeContext for SongCluster {
     fn members(&self) -> Vec<Neighbour> {
         let members = self.group.status().members.into_iter();
         self.group.read(|shard| {
-            let neighbour = |Member { id, place, addresses, voter, .. }| {
+            let neighbour = |Member { id, node_id, addresses, voter, .. }| {
                 let is_replaced =
-                    shard.replacement(place).is_some_and(|latest| latest.raft_id() != Some(id));
+                    shard.replacement(node_id).is_some_and(|latest| latest.raft_id() != Some(id));
                 Neighbour { id, address: addresses.peers, voter, is_replaced }
             };
             members.map(neighbour).collect()

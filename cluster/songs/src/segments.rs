@@ -314,7 +314,7 @@ impl Segments {
         if rendition.quality != Quality::Original {
             // A transcoded pack can't be rebuilt here, so it is repaired like any other file.
             if let Some(open) = dropped {
-                self.blobs.doubt(&open.blob);
+                self.blobs.report_corrupt(&open.blob);
             }
             return Err(SongError::NotHere(rendition.track.into()));
         }

@@ -291,7 +291,7 @@ impl Rendering {
         };
         let encoded = self.world.heavy(encode).await?;
         if matches!(encoded, Err(Failure::Damaged)) {
-            self.blobs.doubt(&id.into());
+            self.blobs.report_corrupt(&id.into());
         }
 
         let mut kept = Vec::new();

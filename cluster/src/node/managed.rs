@@ -94,12 +94,12 @@ impl ManagedNode {
             tracing::warn!(%listen, "clients connect without encryption; use this only on a network that you trust");
         }
 
-        config.place = id;
+        config.node_id = id;
         config.peer_listen = Some(peer_listen);
         config.peer_advertise =
             node.settings.peer_address(peer_listen).unwrap_or_else(|| loopback(peer_listen));
         config.peers = node.file.peers.clone();
-        config.peers.insert(config.place, config.peer_advertise.clone());
+        config.peers.insert(config.node_id, config.peer_advertise.clone());
         Ok(node)
     }
 
@@ -169,9 +169,9 @@ impl ManagedNode {
     async fn remember_peers(&mut self, group: &Group) {
         // A start waits for the saved peers, and must not wait for an edge.
         let mut members = group.status().members;
-        members.retain(|member| !member.is_edge() || member.place == group.place());
+        members.retain(|member| !member.is_edge() || member.node_id == group.node_id());
         let peers =
-            members.into_iter().map(|member| (member.place, member.addresses.peers)).collect();
+            members.into_iter().map(|member| (member.node_id, member.addresses.peers)).collect();
 
         if self.file.peers != peers && group.contact().is_live() && group.has_caught_up() {
             self.file.peers = peers;

@@ -18,7 +18,7 @@ use jam_engine::group::shard::Group;
 use jam_engine::metrics::Metrics;
 use jam_engine::net::credential::{Credential, PeerTokens};
 use jam_engine::net::peers::NodeChannels;
-use jam_engine::net::send_budget::Lines;
+use jam_engine::net::send_budget::SendBudgets;
 use jam_engine::rooms::expiry::{ExpireRooms, Expiry};
 use jam_engine::rooms::idle_pause::PauseIdleRooms;
 use jam_engine::rooms::slow_clients::drop_slow;
@@ -73,7 +73,7 @@ pub(super) struct Parts {
     pub leader_changes: Arc<LeaderChanges>,
     pub links: Arc<NodeChannels>,
     /// The send budgets of the connections.
-    pub lines: Arc<Lines>,
+    pub send_budgets: Arc<SendBudgets>,
     /// Fetches every URL that an account supplies.
     pub fetcher: Fetcher,
     pub peer_tokens: Option<PeerTokens>,
@@ -120,7 +120,7 @@ impl Parts {
         world: World,
         observer: NodeObserver,
         clock_saver: ClockSaver,
-        lines: Arc<Lines>,
+        send_budgets: Arc<SendBudgets>,
         stopping: watch::Receiver<bool>,
     ) -> Self {
         let hub = Arc::<WatchHub>::default();
@@ -147,7 +147,7 @@ impl Parts {
             fetcher: Fetcher::new(&world, &[]),
             peer_tokens: config.access.peer_tokens.clone(),
             world,
-            lines,
+            send_budgets,
             stopping,
             pause_idle_after: Duration::from_millis(config.pause_idle_ms),
             music: Vec::new(),
@@ -257,7 +257,7 @@ impl Parts {
     fn start_core_tasks(&self, group: &Group, tasks: &mut JoinSet<()>, runtime: &Handle) {
         tasks.spawn(self.clock_saver.clone().run(group.clone()));
         tasks.spawn(self.certificates.clone().run(self.world.clone()));
-        tasks.spawn(drop_slow(self.hub.clone(), self.lines.clone(), self.metrics.clone()));
+        tasks.spawn(drop_slow(self.hub.clone(), self.send_budgets.clone(), self.metrics.clone()));
 
         let voters =
             Voters { group: group.clone(), links: self.links.clone(), clock: self.clock.clone() };

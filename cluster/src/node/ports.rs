@@ -13,7 +13,7 @@ use jam_api::config::certificates::Certificates;
 use jam_api::server::{self, Proxies, Rules};
 use jam_api::services::admission::{Admission, Serves};
 use jam_engine::group::formation::Local;
-use jam_engine::net::send_budget::Lines;
+use jam_engine::net::send_budget::SendBudgets;
 use jam_engine::task::on_runtime::run;
 use jam_world::{Apart, Listener, World};
 use tokio::runtime::Handle;
@@ -40,7 +40,7 @@ impl Ports {
         startup: &Startup,
         local: &Local,
         served: &Served,
-        lines: &Arc<Lines>,
+        send_budgets: &Arc<SendBudgets>,
         tls: &Certificates,
         stops: &watch::Receiver<bool>,
     ) -> anyhow::Result<Self> {
@@ -54,7 +54,7 @@ impl Ports {
             server::serve(
                 listener,
                 routes,
-                lines.clone(),
+                send_budgets.clone(),
                 rules,
                 world.clock.clone(),
                 stops.clone(),

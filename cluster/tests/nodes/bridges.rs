@@ -91,7 +91,7 @@ async fn the_owner_controls_a_speaker_through_an_edge_and_after_failures() {
     ann.done(&["bridge", "devices", "delay", "kitchen", "-30ms"]).await;
     assert_eq!(ann.refusal(&["bridge", "devices", "delay", "kitchen", "9000"]).0, "invalid");
     assert!(ann.refusal(&["bridge", "devices", "on", "attic"]).1.contains("no speaker is called"));
-    kitchen.until("its volume", |it| it.told["volume"] == 40).await;
+    kitchen.until("its volume", |it| it.reported["volume"] == 40).await;
     kitchen.hears_music().await;
 
     drop(bridge);
@@ -99,7 +99,7 @@ async fn the_owner_controls_a_speaker_through_an_edge_and_after_failures() {
     assert_eq!(device(&ann, "offline").await["bridge"], listed["bridge"]);
     let mut kitchen = Player::snapcast(&address, "Kitchen").await;
     kitchen.hears_music().await;
-    assert_eq!(kitchen.received().told["volume"], 40);
+    assert_eq!(kitchen.received().reported["volume"], 40);
     assert_eq!(device(&ann, "playing").await["delay_ms"], -30);
 }
 
@@ -125,9 +125,9 @@ async fn a_bridge_listens_only_with_a_device_and_logs_neither_operations_nor_its
 
     ann.done(&["bridge", "revoke"]).await;
     player.until("the end of the stream", |it| it.is_closed).await;
-    assert_eq!(Player::stream(&old).await.received().told, "404");
+    assert_eq!(Player::stream(&old).await.received().reported, "404");
     shows(Value::Null).await;
-    assert_eq!(Player::stream(&wav_url(&ann).await).await.received().told, "200");
+    assert_eq!(Player::stream(&wav_url(&ann).await).await.received().reported, "200");
     assert_eq!(applied().await, before);
     let secret = old.split(['/', '.']).find(|part| part.len() == 32).expect("a secret");
     let logs = ["out", "log"].map(|name| fs::read_to_string(ann.path(name)).expect("a file"));

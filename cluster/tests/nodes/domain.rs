@@ -129,7 +129,7 @@ async fn a_running_node_renews_its_certificate() {
     machine.start(&pebble.flags()).await;
     let count = |text| machine.read("log").matches(text).count();
     wait("a renewal", async || (count("obtained a certificate") >= 2).then_some(())).await;
-    assert!(count("loaded a certificate door=\"clients\"") >= 3, "the placeholder, and both");
+    assert!(count("loaded a certificate port=\"clients\"") >= 3, "the placeholder, and both");
     assert_eq!(count("accounts in memory"), 1);
 }
 

@@ -141,11 +141,11 @@ async fn wrong_peers_and_a_folder_of_another_cluster_are_logged() {
     let peers = format!("--peers=1={},2=127.0.0.1:9,3={}", cluster.address(1), cluster.address(3));
     cluster.set_flags(3, &[&peers]);
     cluster.run(3);
-    let told = format!(
+    let reported = format!(
         "--peers says that node 2 is at 127.0.0.1:9, but the cluster knows it at {}",
         cluster.address(2)
     );
-    wait("a line about --peers", async || cluster.log(3).contains(&told).then_some(())).await;
+    wait("a line about --peers", async || cluster.log(3).contains(&reported).then_some(())).await;
 
     let mut other = Cluster::start(3, &[]).await;
     assert!(other.stop(3) && cluster.stop(3), "they end well");

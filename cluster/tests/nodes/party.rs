@@ -65,17 +65,17 @@ async fn a_listener_is_not_called_a_guest_and_is_told_of_a_kick() {
     let log = File::create(sam.path("log")).expect("a file");
     join.stdout(log.try_clone().expect("a file")).stderr(log);
     let mut listener = Running(join.spawn().expect("it runs"));
-    let told = || fs::read_to_string(sam.path("log")).expect("a log");
-    wait("Sam", async || told().contains("in Friday").then_some(())).await;
+    let reported = || fs::read_to_string(sam.path("log")).expect("a log");
+    wait("Sam", async || reported().contains("in Friday").then_some(())).await;
 
     kim.done(&["join", link, "--output=none", "--for=0.1", "--user=Kim"]).await;
     assert!(kim.refusal(&["kick", "Sam"]).1.ends_with("ask ann"));
     ann.done(&["kick", "Sam"]).await;
     listener.0.wait().expect("it ends");
     assert!(
-        told().contains("Sam (no account)") && told().contains("you were kicked"),
+        reported().contains("Sam (no account)") && reported().contains("you were kicked"),
         "{}",
-        told()
+        reported()
     );
 }
 

@@ -137,10 +137,10 @@ async fn assert_manifests(cluster: &Cluster, songs: &Manifests) {
         let reply = client.manifests(request).await.expect("the song is here").into_inner();
         let hex =
             |bytes: &[u8]| -> String { bytes.iter().map(|one| format!("{one:02x}")).collect() };
-        let told =
+        let reported =
             reply.renditions.into_iter().map(|one| (one.kbps.to_string(), hex(&one.manifest)));
-        let told = told.filter(|(kbps, _)| manifests.contains_key(kbps));
-        assert_eq!(told.collect::<BTreeMap<_, _>>(), *manifests, "{track}");
+        let reported = reported.filter(|(kbps, _)| manifests.contains_key(kbps));
+        assert_eq!(reported.collect::<BTreeMap<_, _>>(), *manifests, "{track}");
     }
 }
 

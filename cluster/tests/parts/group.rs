@@ -64,7 +64,7 @@ fn three_nodes_survive_leader_loss_and_a_full_restart() {
 
     // Without a majority every proposal is refused, and none of them is ever applied.
     let left = cluster.leader();
-    let other = *cluster.nodes.keys().find(|&&place| place != left).expect("two run");
+    let other = *cluster.nodes.keys().find(|&&node_id| node_id != left).expect("two run");
     cluster.kill(other);
     let alone = &cluster.nodes[&left];
     wait("the lease to run out", || !alone.group.status().leads_with_lease);
@@ -118,7 +118,7 @@ fn a_node_that_lags_gets_a_snapshot_and_a_lost_one_is_replaced() {
         std::fs::remove_dir_all(cluster.data(3)).is_ok() || !cluster.data(3).exists()
     });
     let refusal = cluster.start([3]).expect_err("an empty folder is no member");
-    assert!(matches!(refusal, StartError::Replaced { place: 3, .. }), "{refusal}");
+    assert!(matches!(refusal, StartError::Replaced { node_id: 3, .. }), "{refusal}");
     assert!(refusal.to_string().contains("cluster replace 3"), "{refusal}");
 
     let leader = &cluster.nodes[&cluster.leader()];
@@ -151,17 +151,17 @@ fn a_node_that_lags_gets_a_snapshot_and_a_lost_one_is_replaced() {
 #[test]
 fn a_cluster_forms_only_when_all_nodes_are_up() {
     let mut cluster = Cluster::new(3);
-    let waiting = [1, 2].map(|place| {
-        let (peers, data) = (cluster.peers.clone(), cluster.data(place));
-        std::thread::spawn(move || start(place, peers, &data))
+    let waiting = [1, 2].map(|node_id| {
+        let (peers, data) = (cluster.peers.clone(), cluster.data(node_id));
+        std::thread::spawn(move || start(node_id, peers, &data))
     });
     wait("the folders", || {
-        [1, 2].iter().all(|&place| cluster.data(place).join("identity.json").exists())
+        [1, 2].iter().all(|&node_id| cluster.data(node_id).join("identity.json").exists())
     });
     assert!(waiting.iter().all(|thread| !thread.is_finished()));
     cluster.start([3]).expect("now they form");
-    for (place, thread) in (1..).zip(waiting) {
-        cluster.nodes.insert(place, thread.join().expect("no panic").expect("it forms"));
+    for (node_id, thread) in (1..).zip(waiting) {
+        cluster.nodes.insert(node_id, thread.join().expect("no panic").expect("it forms"));
     }
     cluster.register(0..3);
     cluster.all_have(3);
@@ -172,9 +172,10 @@ fn a_founder_that_crashed_resumes_forming_the_cluster() {
     let mut cluster = Cluster::new(3);
     let id = Id::random();
     // What a crash leaves after one of the two peers was adopted.
-    for (place, stage) in [(1, Stage::Forming), (2, Stage::Joining)] {
-        let folder = Folder::open(&World::real(), &cluster.data(place), place).expect("a folder");
-        folder.step(|_| Some(Step::Into { stage, cluster: id, node: place })).expect("a step");
+    for (node_id, stage) in [(1, Stage::Forming), (2, Stage::Joining)] {
+        let folder =
+            Folder::open(&World::real(), &cluster.data(node_id), node_id).expect("a folder");
+        folder.step(|_| Some(Step::Into { stage, cluster: id, node: node_id })).expect("a step");
     }
     cluster.start(1..=3).expect("they form");
     cluster.register(0..3);
@@ -189,7 +190,7 @@ fn a_founder_that_crashed_resumes_forming_the_cluster() {
     let lost = cluster.folder.path().join("elsewhere");
     wait("the folder", || std::fs::rename(cluster.data(2), &lost).is_ok());
     let refusal = cluster.start([2]).expect_err("it was a member");
-    assert!(matches!(refusal, StartError::Replaced { place: 2, .. }), "{refusal}");
+    assert!(matches!(refusal, StartError::Replaced { node_id: 2, .. }), "{refusal}");
 }
 
 #[test]

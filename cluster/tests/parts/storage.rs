@@ -55,8 +55,8 @@ async fn openraft_storage_suite() -> Result<(), StorageError<Types>> {
     Suite::test_all(Builder).await
 }
 
-async fn open(folder: &Path, place: u64) -> Result<Store, StoreError> {
-    Store::open(&World::real(), folder, place, FILE_BYTES).await
+async fn open(folder: &Path, node_id: u64) -> Result<Store, StoreError> {
+    Store::open(&World::real(), folder, node_id, FILE_BYTES).await
 }
 
 fn log_id(term: u64, index: u64) -> LogId {
@@ -269,7 +269,7 @@ async fn a_store_that_lost_data_is_refused_and_the_command_is_named() -> TestRes
     std::fs::remove_dir_all(folder.path().join("sled"))?;
     copy(&kept.path().join("sled"), &folder.path().join("sled"))?;
     let refusal = open(folder.path(), 3).await.err();
-    assert!(matches!(refusal, Some(StoreError::Behind { place: 3, .. })));
+    assert!(matches!(refusal, Some(StoreError::Behind { node_id: 3, .. })));
     assert!(
         refusal.map(|error| error.to_string()).unwrap_or_default().contains("cluster replace 3")
     );
@@ -301,7 +301,7 @@ async fn a_log_without_its_preceding_snapshot_is_refused() -> TestResult {
         log.purge(log_id(1, 4)).await?;
         store.close().await?;
         let refusal = open(folder.path(), 2).await.err();
-        assert!(matches!(refusal, Some(StoreError::Untrusted { place: 2, .. })));
+        assert!(matches!(refusal, Some(StoreError::Untrusted { node_id: 2, .. })));
         let why = refusal.map(|error| error.to_string()).unwrap_or_default();
         assert!(why.contains("a snapshot of log entries up to 4"), "{why}");
     }
@@ -337,7 +337,7 @@ async fn a_vote_with_an_exhausted_term_is_refused_with_a_named_error() -> TestRe
     store.close().await?;
     drop(store);
     let error = open(folder.path(), 3).await.err().ok_or("the term is too high")?;
-    assert!(matches!(error, StoreError::TermTooHigh { place: 3, term } if term == u64::MAX - 1));
+    assert!(matches!(error, StoreError::TermTooHigh { node_id: 3, term } if term == u64::MAX - 1));
     assert!(error.to_string().contains("cluster replace 3"), "{error}");
     Ok(())
 }

@@ -1,6 +1,6 @@
 //! An edge serves clients only while it is current.
 
-use jam_proto::place::is_edge;
+use jam_proto::node_id::is_edge;
 use jam_proto::wire::v1::cluster_client::ClusterClient;
 use jam_proto::wire::v1::{InspectRequest, ListRoomsRequest};
 use tokio::time::timeout;

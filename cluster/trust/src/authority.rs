@@ -128,7 +128,7 @@ fn parse_key(pem: &str) -> Result<KeyPair, NotSigned> {
 
 /// The parameters of a certificate that names `node`, and in effect never ends.
 fn params_for(node: u64, role: &str, hosts: &[String]) -> Result<CertificateParams, rcgen::Error> {
-    let name = NodeName { cluster: cluster_name(), place: node };
+    let name = NodeName { cluster: cluster_name(), node_id: node };
     let mut params = CertificateParams::new(hosts)?;
     params.subject_alt_names.push(SanType::URI(name.to_string().try_into()?));
     params.distinguished_name = DistinguishedName::new();

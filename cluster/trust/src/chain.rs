@@ -139,6 +139,6 @@ impl<'a> Link<'a> {
 }
 
 fn named_node(der: &CertificateDer<'_>) -> Option<u64> {
-    let name = NodeName::judge(&cluster_name(), &Contents::parse(der)?.uris).ok()?;
-    Some(name.place)
+    let name = NodeName::validate(&cluster_name(), &Contents::parse(der)?.uris).ok()?;
+    Some(name.node_id)
 }

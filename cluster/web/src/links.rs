@@ -112,7 +112,7 @@ pub fn is_wall(shard: &Shard, member: &Author, room: &RoomCode) -> bool {
 pub async fn address(State(web): State<Arc<Web>>, extensions: Extensions) -> Response {
     let client = RemoteAddress::of(&extensions).map(|address| address.ip().to_canonical());
     let mut members = web.rooms.group.status().members;
-    members.retain(|member| member.place == web.rooms.group.place());
+    members.retain(|member| member.node_id == web.rooms.group.node_id());
     let public_url = &web.accounts.directory.settings.public_url;
     respond(&json!({
         "public_url": public_url,

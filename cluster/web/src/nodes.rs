@@ -11,8 +11,8 @@ use jam_api::calls::json::{call, parse, respond};
 use jam_api::calls::paths;
 use jam_api::calls::routes::HttpRoutes;
 use jam_api::services::cluster::ClusterService;
+use jam_proto::node_id;
 use jam_proto::phrase::Phrase;
-use jam_proto::place;
 use jam_proto::wire::v1::cluster_server::Cluster;
 use jam_proto::wire::v1::{
     AutomaticBackup, BackupKind, ClusterStatusRequest, InspectRequest, RemoveRequest,
@@ -64,12 +64,12 @@ async fn status(
     let status = cluster.status(call(&extensions, ClusterStatusRequest {})).await?.into_inner();
     let nodes = status.nodes.iter().map(|node| {
         json!({
-            "id": node.place,
+            "id": node.node_id,
             "address": node.address,
             "role": node.role,
             "alive": node.alive,
             "is_drained": node.is_drained,
-            "is_edge": place::is_edge(node.id),
+            "is_edge": node_id::is_edge(node.id),
         })
     });
     let split_phrase = match status.split_hosts.as_str() {
@@ -102,7 +102,7 @@ async fn inspect(
         });
         let overdue = report.backups.iter().filter(|backup| backup.is_overdue);
         json!({
-            "node": place::of(report.id),
+            "node": node_id::of(report.id),
             "version": report.version,
             "songs_missing": report.songs_missing,
             "stall": report.stall,

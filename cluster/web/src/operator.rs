@@ -60,11 +60,11 @@ pub fn router(
     });
     let setup = match machines.setup {
         Setup::Manual => "manual",
-        Setup::Managed(_) if machines.cluster.group.place() == FOUNDER => "founder",
+        Setup::Managed(_) if machines.cluster.group.node_id() == FOUNDER => "founder",
         Setup::Managed(_) => "joined",
     };
     let settings = json!({
-        "node": machines.cluster.group.place(),
+        "node": machines.cluster.group.node_id(),
         "version": env!("CARGO_PKG_VERSION"),
         "system": std::env::consts::OS,
         "setup": setup,

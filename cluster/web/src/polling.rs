@@ -17,7 +17,7 @@ use jam_api::calls::json::{encode, parse};
 use jam_api::server::{RemoteAddress, Tasks};
 use jam_api::services::admission::PendingAdmission;
 use jam_engine::error::api_error::ApiError;
-use jam_engine::net::send_budget::Line;
+use jam_engine::net::send_budget::SendBudget;
 use jam_engine::refuse;
 use jam_proto::ids::PersonId;
 use serde::Deserialize;
@@ -81,7 +81,7 @@ pub async fn open<C: Conversation>(
     let missing = || ApiError::Internal("admission did not expect a hello here".to_owned());
     let tasks = extensions.remove::<Tasks>().ok_or_else(missing)?;
     let admission = extensions.remove::<PendingAdmission>().ok_or_else(missing)?;
-    let line = web.rooms.lines.of(RemoteAddress::of(&extensions));
+    let line = web.rooms.send_budgets.of(RemoteAddress::of(&extensions));
     let visitor = Visitor::admit(&web, admission, extensions, hello).await?;
 
     let mailbox = Arc::new(Mailbox::default());
@@ -124,12 +124,12 @@ pub async fn poll(
     if !wait {
         batch.messages.clear();
     }
-    let line = web.rooms.lines.of(RemoteAddress::of(&extensions));
+    let line = web.rooms.send_budgets.of(RemoteAddress::of(&extensions));
     Ok(respond(socket, batch, line).await)
 }
 
 /// Until it is sent, a long response counts in the budgets of its connection and the node.
-async fn respond(id: SocketId, batch: Batch, line: Arc<Line>) -> Response {
+async fn respond(id: SocketId, batch: Batch, line: Arc<SendBudget>) -> Response {
     let bytes: usize = batch.messages.iter().map(Bytes::len).sum();
     let body = if bytes > BUFFER_BYTES {
         let share = line.piece(bytes).await;

@@ -21,7 +21,7 @@ use jam_api::server::{RemoteAddress, Tasks};
 use jam_api::services::admission::{Admitted, PendingAdmission};
 use jam_engine::error::api_error::ApiError;
 use jam_engine::group::drain;
-use jam_engine::net::send_budget::Line;
+use jam_engine::net::send_budget::SendBudget;
 use jam_engine::refuse;
 use jam_proto::author::Author;
 use jam_proto::ids::{RoomCode, check_user_name};
@@ -130,7 +130,7 @@ pub fn accept<C: Conversation>(web: Arc<Web>, mut request: Request) -> Response 
         return (StatusCode::UPGRADE_REQUIRED, sentence).into_response();
     };
 
-    let line = web.rooms.lines.of(RemoteAddress::of(&extensions));
+    let line = web.rooms.send_budgets.of(RemoteAddress::of(&extensions));
     tokio::spawn(tasks.task(async move {
         let Ok(upgraded) = upgrading.await else { return };
         let transport = Transport::WebSocket(Box::new(WebSocket::new(upgraded).await));
@@ -149,7 +149,7 @@ pub fn accept<C: Conversation>(web: Arc<Web>, mut request: Request) -> Response 
 /// One socket.
 pub struct Socket {
     transport: Transport,
-    line: Arc<Line>,
+    line: Arc<SendBudget>,
 }
 
 enum Transport {
@@ -158,7 +158,7 @@ enum Transport {
 }
 
 impl Socket {
-    pub fn polled(mailbox: Arc<Mailbox>, line: Arc<Line>) -> Self {
+    pub fn polled(mailbox: Arc<Mailbox>, line: Arc<SendBudget>) -> Self {
         Self { transport: Transport::Polled(mailbox), line }
     }
 
@@ -227,7 +227,7 @@ fn welcome(web: &Web, visitor: &Visitor) -> Bytes {
     let known = &web.settings.origins;
     let edges = if known.named.is_empty() { known.urls_of(&members) } else { Vec::new() };
     encode(&json!({
-        "type": "welcome", "version": VERSION, "node": web.rooms.group.place(),
+        "type": "welcome", "version": VERSION, "node": web.rooms.group.node_id(),
         "origins": visitor.origins, "is_edge": web.rooms.group.is_edge(), "edges": edges,
     }))
 }

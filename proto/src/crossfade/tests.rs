@@ -27,7 +27,7 @@ fn event(revision: u64, secs: i64, kind: EventKind) -> Event {
 }
 
 fn apply(room: &mut Room, secs: i64, kind: EventKind) {
-    room.fold(&event(room.revision().0 + 1, secs, kind)).expect("it is the next event");
+    room.apply(&event(room.revision().0 + 1, secs, kind)).expect("it is the next event");
 }
 
 /// A song of a minute, whose track id repeats its entry id.

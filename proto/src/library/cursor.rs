@@ -164,17 +164,6 @@ impl Cursor {
     pub fn queued(&self, room: &Room, time: SharedTime) -> impl Iterator<Item = (EntryId, usize)> {
         self.entries.iter().filter_map(move |id| Some((*id, room.position_at(*id, time)?)))
     }
-
-    /// Whether too little of its music is waiting in the queue.
-    pub fn needs_refill(&self, room: &Room, time: SharedTime) -> bool {
-        let waiting = self.queued(room, time).filter(|(_, position)| *position > 0);
-        let lengths: Vec<i64> =
-            waiting.filter_map(|(id, _)| Some(room.entry(id)?.length().0)).collect();
-
-        !self.has_ended
-            && lengths.len() < Self::READY_ENTRIES_MAX
-            && Flicks(lengths.iter().sum()) < Self::READY
-    }
 }
 
 /// Puts the members of a selection into the order of a plan. Without a shuffle, the members before

@@ -25,10 +25,6 @@ pub struct Regions(Arc<str>);
 impl Regions {
     /// Reads names that are separated by commas, in any letter case.
     pub fn parse(list: &str) -> Result<Self, Rejection> {
-        Self::parse_phrased(list).map_err(|rejection| rejection.with_phrase(None))
-    }
-
-    pub(crate) fn parse_phrased(list: &str) -> Result<Self, Rejection> {
         if list.len() > LIST_BYTES_MAX {
             return Err(reject!(
                 Limit::too_many_regions,

@@ -28,7 +28,7 @@ fn event(revision: u64, secs: i64, kind: EventKind) -> Event {
 }
 
 fn apply(room: &mut Room, secs: i64, kind: EventKind) {
-    room.fold(&event(room.revision().0 + 1, secs, kind)).expect("it is the next event");
+    room.apply(&event(room.revision().0 + 1, secs, kind)).expect("it is the next event");
 }
 
 /// A room that plays from second 0 on, with one entry of a minute for each author.
@@ -189,7 +189,7 @@ fn abilities_agree_with_what_a_room_accepts() {
     for room in &rooms {
         let playing = Playing::at(room, at(20));
         let entry = playing.sound.id().expect("there is a sound");
-        let is_valid = |command| room.judge(&command, &guest, None, at(20)).is_ok();
+        let is_valid = |command| room.validate(&command, &guest, None, at(20)).is_ok();
         let skip = Command::Skip { entry };
         let guest_skips = may(&guest, Role::Guest, &settings, &skip, room, at(20)).is_ok();
 

@@ -206,7 +206,7 @@ impl Tick {
             Edit::WithdrawPlan => return Some(EventKind::FadePlanned { fade: None }),
         };
 
-        let validate = |room: &Room| room.judge(&command, &"ann".into(), song.clone(), at);
+        let validate = |room: &Room| room.validate(&command, &"ann".into(), song.clone(), at);
         let result = validate(room);
         assert_eq!(
             result,
@@ -297,7 +297,7 @@ proptest! {
             let time = SharedTime(tick);
             while let Some(event) = pending.next_if(|event| event.effective_at == time) {
                 model.apply(&event.kind);
-                follower.fold(event).expect("in order");
+                follower.apply(event).expect("in order");
             }
 
             let is_interrupted = stops.iter().any(|stop| stop.contains(&time)) && model.current.is_some();
@@ -366,8 +366,8 @@ proptest! {
                 in_steps.advance_to(begin + Flicks(end.since(begin).0 * eighths / 8), &mut Turnover::default());
             }
 
-            at_once.fold(event).expect("in order");
-            in_steps.fold(event).expect("in order");
+            at_once.apply(event).expect("in order");
+            in_steps.apply(event).expect("in order");
             prop_assert_eq!(&at_once, &in_steps);
         }
     }
@@ -408,7 +408,7 @@ fn the_history_keeps_the_last_hundred_entries() {
 fn an_event_that_skips_or_repeats_a_revision_is_rejected() {
     let (mut room, events) = FLICK.run(&[]);
     let have = room.revision();
-    assert_eq!(room.fold(&events[0]), Err(OutOfOrder { have, got: Revision(1) }));
+    assert_eq!(room.apply(&events[0]), Err(OutOfOrder { have, got: Revision(1) }));
     let ahead = Event { revision: Revision(3), kind: EventKind::Played, ..events[0].clone() };
-    assert_eq!(room.fold(&ahead), Err(OutOfOrder { have, got: Revision(3) }));
+    assert_eq!(room.apply(&ahead), Err(OutOfOrder { have, got: Revision(3) }));
 }

@@ -20,7 +20,7 @@ impl Room {
     ///
     /// For an `Enqueue`, `song` is the song of the committed track, if the cluster has it. The
     /// default cap on members is assumed.
-    pub fn judge(
+    pub fn validate(
         &self,
         command: &Command,
         by: &Author,

@@ -89,7 +89,8 @@ impl Shard {
         let id = PersonId::from_wire(&wire.person)?;
         let hosting = Hosting::from_wire(wire)?;
         let account = self.core.people.get(id).filter(|person| person.kind != Kind::Guest);
-        let is_member = (1..=limits::PLACE_MAX).contains(&wire.node) && !self.is_removed(wire.node);
+        let is_member =
+            (1..=limits::NODE_ID_MAX).contains(&wire.node) && !self.is_removed(wire.node);
         let (Some(account), true) = (account, is_member) else { return Ok(Outcome::Nothing) };
 
         let has_other_machine = self.machine_of(id).is_some_and(|node| node != wire.node);

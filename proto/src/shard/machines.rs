@@ -3,7 +3,7 @@
 use super::{Holder, Outcome, Shard};
 use crate::convert::Malformed;
 use crate::wire::log::v1::{Machine, MachineKey};
-use crate::{limits, place};
+use crate::{limits, node_id};
 
 /// The node id of the machine that founds a cluster.
 pub(crate) const FOUNDER: u64 = 1;
@@ -22,8 +22,8 @@ impl Machine {
 impl Shard {
     /// Keeps one record for each node id. A record that arrives after a later one is ignored.
     pub(super) fn set_machine(&mut self, machine: &Machine) -> Result<Outcome, Malformed> {
-        let node_id = place::of(machine.node);
-        if !(1..=limits::PLACE_MAX).contains(&node_id) || !Machine::is_valid_name(&machine.name) {
+        let node_id = node_id::of(machine.node);
+        if !(1..=limits::NODE_ID_MAX).contains(&node_id) || !Machine::is_valid_name(&machine.name) {
             return Err(Malformed::Contradiction("a machine's id or name"));
         }
 
@@ -38,7 +38,7 @@ impl Shard {
     /// Keeps the first key of a node id, so that two machines can't both be admitted under it. The
     /// founder's key is in the certificate that every machine has.
     pub(super) fn set_machine_key(&mut self, set: &MachineKey) -> Result<Outcome, Malformed> {
-        if !(FOUNDER + 1..=limits::PLACE_MAX).contains(&set.node) || set.key.len() != KEY_BYTES {
+        if !(FOUNDER + 1..=limits::NODE_ID_MAX).contains(&set.node) || set.key.len() != KEY_BYTES {
             return Err(Malformed::Contradiction("a machine's id or key"));
         }
 
@@ -67,7 +67,7 @@ impl Shard {
 
     /// The record of the node with this Raft id.
     pub fn machine(&self, node: u64) -> Option<&Machine> {
-        self.machines.get(&place::of(node)).filter(|machine| machine.node == node)
+        self.machines.get(&node_id::of(node)).filter(|machine| machine.node == node)
     }
 
     /// Whether any node was set up by `--found` or `--join`, and has said so.

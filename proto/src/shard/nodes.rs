@@ -4,7 +4,7 @@
 use super::{Outcome, Shard};
 use crate::convert::Malformed;
 use crate::wire::log::v1 as log;
-use crate::{limits, place};
+use crate::{limits, node_id};
 
 /// Who holds a node id.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -60,18 +60,18 @@ impl Shard {
         if current != Holder::Node(holder) {
             return Ok(current.into());
         }
-        Ok(self.assign_raft_id(node_id, Some(holder), place::is_edge(holder)))
+        Ok(self.assign_raft_id(node_id, Some(holder), node_id::is_edge(holder)))
     }
 
     /// Gives a node id a new Raft id, unless it has one. The leader has checked that no founding
     /// member has the node id.
     pub(super) fn add_node(&mut self, add: &log::AddNode) -> Result<Outcome, Malformed> {
-        if !(1..=limits::PLACE_MAX).contains(&add.place) {
+        if !(1..=limits::NODE_ID_MAX).contains(&add.node_id) {
             return Err(Malformed::Missing("the place"));
         }
 
-        match self.replacement(add.place) {
-            None | Some(Holder::Vacant) => Ok(self.assign_raft_id(add.place, None, add.is_edge)),
+        match self.replacement(add.node_id) {
+            None | Some(Holder::Vacant) => Ok(self.assign_raft_id(add.node_id, None, add.is_edge)),
             Some(Holder::Node(assigned)) => Ok(Outcome::Node(assigned)),
         }
     }
@@ -79,19 +79,19 @@ impl Shard {
     /// Vacates a node id. If two removals each rely on the node that the other removes, only the
     /// first succeeds.
     pub(super) fn remove_node(&mut self, remove: &log::RemoveNode) -> Outcome {
-        let current = self.replacement(remove.place).unwrap_or(Holder::from_wire(remove.place));
+        let current = self.replacement(remove.node_id).unwrap_or(Holder::from_wire(remove.node_id));
         let is_outdated = remove.staying.iter().any(|node| self.is_superseded(*node));
         if current != Holder::from_wire(remove.holder) || is_outdated {
             return current.into();
         }
 
-        self.replacements.insert(remove.place, Holder::Vacant);
+        self.replacements.insert(remove.node_id, Holder::Vacant);
         Outcome::Vacant
     }
 
     /// Gives a node id a Raft id above all earlier ones, in place of `holder`.
     fn assign_raft_id(&mut self, node_id: u64, holder: Option<u64>, is_edge: bool) -> Outcome {
-        let highest_taken = limits::PLACE_MAX.max(node_id).max(holder.unwrap_or_default());
+        let highest_taken = limits::NODE_ID_MAX.max(node_id).max(holder.unwrap_or_default());
         let lowest = self.next_node.max(highest_taken.saturating_add(1));
         let raft_id = self.core.rules.storage.id_for_role(node_id, lowest, is_edge);
 
@@ -115,7 +115,7 @@ impl Shard {
     /// superseded node that is not in the membership has left the cluster permanently, because Raft
     /// ids are never reused.
     pub fn is_superseded(&self, node: u64) -> bool {
-        if node <= limits::PLACE_MAX {
+        if node <= limits::NODE_ID_MAX {
             return self.replacements.contains_key(&node);
         }
         node < self.next_node
@@ -138,9 +138,9 @@ mod tests {
         let mut apply = |op| {
             shard.apply(1, &log::LogEntry { op: Some(op), level, ..Default::default() }).outcome
         };
-        let add = |place| Op::AddNode(log::AddNode { place, is_edge: false });
-        let remove = |place, holder, stays| {
-            Op::RemoveNode(log::RemoveNode { place, holder, staying: vec![stays] })
+        let add = |node_id| Op::AddNode(log::AddNode { node_id, is_edge: false });
+        let remove = |node_id, holder, stays| {
+            Op::RemoveNode(log::RemoveNode { node_id, holder, staying: vec![stays] })
         };
 
         assert_eq!(apply(add(2)), Outcome::Nothing, "not below its level");
@@ -166,16 +166,16 @@ mod tests {
     #[test]
     fn raft_ids_increase_and_contain_the_node_id_from_their_level_on() {
         let mut shard = Shard::default();
-        let mut add = |level: FeatureLevel, place| {
+        let mut add = |level: FeatureLevel, node_id| {
             let entry = |op| log::LogEntry { op: Some(op), level: level.0, ..Default::default() };
             shard.apply(1, &entry(Op::RaiseLevel(log::RaiseLevel { level: level.0 })));
-            shard.apply(1, &entry(Op::AddNode(log::AddNode { place, is_edge: false })));
-            shard.replacement(place).and_then(Holder::raft_id).map(|id| (id, place::of(id)))
+            shard.apply(1, &entry(Op::AddNode(log::AddNode { node_id, is_edge: false })));
+            shard.replacement(node_id).and_then(Holder::raft_id).map(|id| (id, node_id::of(id)))
         };
         assert_eq!(add(FeatureLevel::MEMBERS, 4), Some((100, 100)));
-        assert_eq!(add(FeatureLevel::PLACED, 99), Some((10_099, 99)));
-        assert_eq!(add(FeatureLevel::PLACED, 5), Some((10_105, 5)));
-        assert_eq!(add(FeatureLevel::PLACED, 6), Some((10_206, 6)));
+        assert_eq!(add(FeatureLevel::ENCODED_IDS, 99), Some((10_099, 99)));
+        assert_eq!(add(FeatureLevel::ENCODED_IDS, 5), Some((10_105, 5)));
+        assert_eq!(add(FeatureLevel::ENCODED_IDS, 6), Some((10_206, 6)));
     }
 
     #[test]
@@ -185,7 +185,7 @@ mod tests {
         let mut apply = |op| {
             shard.apply(1, &log::LogEntry { op: Some(op), level, ..Default::default() }).outcome
         };
-        let add = |place, is_edge| Op::AddNode(log::AddNode { place, is_edge });
+        let add = |node_id, is_edge| Op::AddNode(log::AddNode { node_id, is_edge });
         let replace = |node, holder| Op::ReplaceNode(log::ReplaceNode { node, holder });
 
         apply(Op::RaiseLevel(log::RaiseLevel { level: FeatureLevel::GUESTS.0 }));
@@ -202,7 +202,7 @@ mod tests {
             (replace(1, 1), 100_000_601, false),
             (replace(4, 100_000_104), 100_000_704, true),
         ] {
-            assert_eq!((apply(op), place::is_edge(id)), (Outcome::Node(id), is_edge));
+            assert_eq!((apply(op), node_id::is_edge(id)), (Outcome::Node(id), is_edge));
         }
     }
 

@@ -51,6 +51,7 @@ impl Outcome {
             | Self::Forgotten
             | Self::Epoch
             | Self::Node(_)
+            | Self::Vacant
             | Self::Lost
             | Self::Level(_) => true,
         }

@@ -20,7 +20,6 @@ use crate::command::{Command, Rejection};
 use crate::denial::Denial;
 use crate::ids::{PersonId, RoomCode, TrackId};
 use crate::library::{Item, ItemId, ItemState, Library, Member, Selection, Viewer};
-use crate::order::Order;
 use crate::people::Person;
 use crate::playlists::Playlists;
 use crate::plays::Plays;
@@ -271,7 +270,7 @@ impl Shard {
     /// excludes the item. It does not reveal whether an item exists that the viewer has no access
     /// to.
     pub fn item_for(&self, viewer: &Viewer, id: ItemId) -> Result<&Arc<Item>, Rejection> {
-        self.view().item_for(viewer, id).map_err(|rejection| rejection.with_phrase(None))
+        self.view().item_for(viewer, id)
     }
 
     /// Another file of the same recording, for an item that is gone or can't be played now.
@@ -365,11 +364,6 @@ impl Shard {
         self.core.defers_copies()
     }
 
-    /// Whether a request belongs to its room, and no longer depends on its author.
-    pub fn owns_requests(&self) -> bool {
-        self.level() >= crate::level::FeatureLevel::RESUME
-    }
-
     /// A room. Cloning the `Arc` shares it.
     pub fn room(&self, code: &RoomCode) -> Option<&Arc<Room>> {
         self.core.room(code)
@@ -399,32 +393,6 @@ impl Shard {
     /// Returns the rejection for the first song of a selection that regions or a room's rules keep
     /// from a viewer.
     pub fn restriction_in(&self, viewer: &Viewer, selection: Selection) -> Option<Rejection> {
-        self.view().restriction_in(viewer, selection).map(|rejection| rejection.with_phrase(None))
-    }
-
-    /// Whether the last song was called in a room. That holds until a DJ cancels it.
-    pub fn are_requests_closed(&self, code: &RoomCode) -> bool {
-        self.features.evenings.are_requests_closed(code)
-    }
-
-    /// Whether a track has to be confirmed on a majority before it can be queued.
-    pub fn is_deferred(&self, track: &TrackId) -> bool {
-        self.features.deferred.is_deferred(&self.core, track)
-    }
-
-    /// The deferred tracks, by id.
-    pub fn deferred(&self) -> impl Iterator<Item = TrackId> {
-        self.features.deferred.iter(&self.core)
-    }
-
-    /// The order that a room plays from `time` on, or from its last event if that is later. For a
-    /// room without an order, the queue's entries are the requests.
-    pub fn order_at(&self, code: &RoomCode, time: SharedTime) -> Option<Order> {
-        self.features.orders.order_at(self.view(), code, time)
-    }
-
-    /// A room's order as of its last event, if it has one.
-    pub fn stored_order(&self, code: &RoomCode) -> Option<&Order> {
-        self.features.orders.stored_order(code)
+        self.view().restriction_in(viewer, selection)
     }
 }

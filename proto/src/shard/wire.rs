@@ -28,7 +28,7 @@ impl Shard {
         let rooms = core.rooms.values().map(|room| room.write(|entry| self.write_entry(entry)));
         let replacements = self
             .replacements()
-            .map(|(place, holder)| log::Replacement { place, node: holder.to_wire() });
+            .map(|(node_id, holder)| log::Replacement { node_id, node: holder.to_wire() });
         let unused = core
             .uses
             .unused()
@@ -124,7 +124,7 @@ impl Shard {
         shard.replacements = snapshot
             .replacements
             .iter()
-            .map(|wire| (wire.place, super::Holder::from_wire(wire.node)))
+            .map(|wire| (wire.node_id, super::Holder::from_wire(wire.node)))
             .collect();
         Ok(shard)
     }

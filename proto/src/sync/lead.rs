@@ -84,34 +84,34 @@ const UNKNOWN_NS: i64 = i64::MAX;
 
 /// The round trip and need of one person, or of all people at one origin.
 #[derive(Clone, Copy, Debug)]
-pub struct Party {
+pub struct Delays {
     /// The round trip to the leader, nanoseconds.
     pub rtt_ns: i64,
     /// The party's need, which is `i64::MAX` nanoseconds if it reports none.
     pub need: Need,
 }
 
-impl Party {
+impl Delays {
     /// Returns one party for each origin that has fetched audio.
     pub fn of_streams<'a>(streams: impl Iterator<Item = Stream<'a>>) -> Vec<Self> {
         let unknown = Need { ns: UNKNOWN_NS, is_unsteady: false };
-        let mut people: BTreeMap<(Option<Origin>, &str), Party> = BTreeMap::new();
+        let mut people: BTreeMap<(Option<Origin>, &str), Delays> = BTreeMap::new();
         for stream in streams.filter(|stream| stream.has_sound) {
-            let party = Party { rtt_ns: stream.rtt_ns, need: stream.need.unwrap_or(unknown) };
+            let party = Delays { rtt_ns: stream.rtt_ns, need: stream.need.unwrap_or(unknown) };
             let person = people.entry((stream.origin, stream.user)).or_insert(party);
             person.rtt_ns = person.rtt_ns.max(party.rtt_ns);
             person.need = person.need.max(party.need);
         }
 
-        let mut by_origin: BTreeMap<Option<Origin>, Vec<Party>> = BTreeMap::new();
+        let mut by_origin: BTreeMap<Option<Origin>, Vec<Delays>> = BTreeMap::new();
         for ((origin, _), person) in people {
             by_origin.entry(origin).or_default().push(person);
         }
 
-        let median_party = |people: Vec<Party>| {
+        let median_party = |people: Vec<Delays>| {
             let rtt_ns = median(people.iter().map(|person| person.rtt_ns))?;
             let need = median(people.iter().map(|person| person.need))?;
-            Some(Party { rtt_ns, need })
+            Some(Delays { rtt_ns, need })
         };
         by_origin.into_values().filter_map(median_party).collect()
     }
@@ -135,12 +135,12 @@ impl Audience {
     /// exceeds `max(3 × median, 500 ms)` are ignored. So are origins with unsteady needs, as long
     /// as they are a minority.
     pub fn of<'a>(streams: impl Iterator<Item = Stream<'a>>) -> Self {
-        Self::of_parties(Party::of_streams(streams))
+        Self::of_parties(Delays::of_streams(streams))
     }
 
-    /// Like [`Self::of`], but starts from the results of [`Party::of_streams`], which may come from
+    /// Like [`Self::of`], but starts from the results of [`Delays::of_streams`], which may come from
     /// several nodes.
-    pub fn of_parties(mut parties: Vec<Party>) -> Self {
+    pub fn of_parties(mut parties: Vec<Delays>) -> Self {
         parties.sort_unstable_by_key(|party| party.rtt_ns);
         let Some(median_rtt_ns) = median(parties.iter().map(|party| party.rtt_ns)) else {
             return Self::default();
@@ -160,12 +160,12 @@ impl Audience {
         }
         let median_need_ns = median(parties.iter().map(|party| party.need.ns));
 
-        let (unreported, reported): (Vec<Party>, Vec<Party>) =
+        let (unreported, reported): (Vec<Delays>, Vec<Delays>) =
             parties.into_iter().partition(|party| party.need.ns == UNKNOWN_NS);
-        let unreported_one_way_ns = unreported.iter().map(Party::one_way_ns).max();
+        let unreported_one_way_ns = unreported.iter().map(Delays::one_way_ns).max();
 
         // With a running maximum, `lead` finds the largest need that it grants by a binary search.
-        let mut needs: Vec<OriginNeed> = reported.iter().map(Party::origin_need).collect();
+        let mut needs: Vec<OriginNeed> = reported.iter().map(Delays::origin_need).collect();
         needs.sort_unstable();
         let mut longest_ns = 0;
         for need in &mut needs {

@@ -12,7 +12,7 @@ use crate::wire::log::v1 as log;
 
 /// An error bound on a time, and the rate at which the bound grows.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Doubt {
+pub struct ErrorBound {
     /// The bound at one instant, ns. It is never negative, and `i64::MAX` means that the error is
     /// unknown.
     pub bound_ns: i64,
@@ -20,7 +20,7 @@ pub struct Doubt {
     pub drift_ppb: i64,
 }
 
-impl Doubt {
+impl ErrorBound {
     /// An unbounded error.
     pub const UNKNOWN: Self = Self { bound_ns: i64::MAX, drift_ppb: 0 };
 
@@ -58,7 +58,7 @@ pub struct Succession {
     pub since: SharedTime,
     /// The bound between the last leader's time and that of the epoch's first leader, at `since`.
     /// Only the difference between two successions of one epoch is meaningful.
-    pub doubt: Doubt,
+    pub error_bound: ErrorBound,
 }
 
 impl Succession {
@@ -67,44 +67,49 @@ impl Succession {
         let term = opened.term;
         let since = within_range(opened.since).max(self.since);
         if opened.epoch > self.epoch {
-            return Self { epoch: opened.epoch, term, since, doubt: Doubt::default() };
+            return Self { epoch: opened.epoch, term, since, error_bound: ErrorBound::default() };
         }
 
-        let own_bound = Doubt::new(opened.error_bound_ns, opened.drift_bound_ppb);
-        Self { term, since, doubt: self.bound_at(since).plus(own_bound), ..*self }
+        let own_bound = ErrorBound::new(opened.error_bound_ns, opened.drift_bound_ppb);
+        Self { term, since, error_bound: self.bound_at(since).plus(own_bound), ..*self }
     }
 
     /// Bounds the difference at `now` between the time of the last leader and the time that the
     /// last leader of `earlier` would have. The result is unknown if `earlier` is from another
     /// epoch, or if a leader in between had no bound.
-    pub fn doubt_from(&self, earlier: &Self, now: SharedTime) -> Doubt {
+    pub fn error_bound_from(&self, earlier: &Self, now: SharedTime) -> ErrorBound {
         let earlier_bound = earlier.bound_at(now);
         let own_bound = self.bound_at(now);
-        if self.epoch != earlier.epoch || own_bound.bound_ns == Doubt::UNKNOWN.bound_ns {
-            return Doubt::UNKNOWN;
+        if self.epoch != earlier.epoch || own_bound.bound_ns == ErrorBound::UNKNOWN.bound_ns {
+            return ErrorBound::UNKNOWN;
         }
 
-        Doubt::new(
+        ErrorBound::new(
             own_bound.bound_ns.saturating_sub(earlier_bound.bound_ns),
             own_bound.drift_ppb.saturating_sub(earlier_bound.drift_ppb),
         )
     }
 
     /// The bound at `now` between the last leader's time and that of the epoch's first leader.
-    fn bound_at(&self, now: SharedTime) -> Doubt {
-        self.doubt.after(now.since(self.since).as_nanos())
+    fn bound_at(&self, now: SharedTime) -> ErrorBound {
+        self.error_bound.after(now.since(self.since).as_nanos())
     }
 
     /// Encodes the succession for a snapshot.
     pub fn to_wire(&self) -> log::Succession {
-        let Self { epoch, term, since, doubt: Doubt { bound_ns, drift_ppb } } = *self;
+        let Self { epoch, term, since, error_bound: ErrorBound { bound_ns, drift_ppb } } = *self;
         log::Succession { epoch, term, since: since.0, bound_ns, drift_ppb }
     }
 
     /// Decodes a succession from a snapshot.
     pub fn from_wire(wire: &log::Succession) -> Self {
         let log::Succession { epoch, term, since, bound_ns, drift_ppb } = *wire;
-        Self { epoch, term, since: within_range(since), doubt: Doubt::new(bound_ns, drift_ppb) }
+        Self {
+            epoch,
+            term,
+            since: within_range(since),
+            error_bound: ErrorBound::new(bound_ns, drift_ppb),
+        }
     }
 }
 
@@ -146,17 +151,17 @@ mod tests {
     #[test]
     fn the_bounds_of_successive_leaders_add_up() {
         let [first, second, third] = three_leaders();
-        assert_eq!(second.doubt_from(&first, at(20)), Doubt::new(1_000_000, 2_000));
-        assert_eq!(second.doubt_from(&first, at(30)), Doubt::new(1_020_000, 2_000));
-        assert_eq!(third.doubt_from(&second, at(40)), Doubt::new(3_000, 5_000));
+        assert_eq!(second.error_bound_from(&first, at(20)), ErrorBound::new(1_000_000, 2_000));
+        assert_eq!(second.error_bound_from(&first, at(30)), ErrorBound::new(1_020_000, 2_000));
+        assert_eq!(third.error_bound_from(&second, at(40)), ErrorBound::new(3_000, 5_000));
         // 80 s at 2 ppm, and 60 s at 5 ppm.
-        assert_eq!(third.doubt_from(&first, at(100)), Doubt::new(1_463_000, 7_000));
-        assert_eq!(third.doubt_from(&third, at(100)), Doubt::default());
+        assert_eq!(third.error_bound_from(&first, at(100)), ErrorBound::new(1_463_000, 7_000));
+        assert_eq!(third.error_bound_from(&third, at(100)), ErrorBound::default());
 
         // A bound relative to an older leader is never tighter than one relative to a newer leader.
         for now in [40, 50, 4_000] {
-            let far = third.doubt_from(&first, at(now));
-            let near = third.doubt_from(&second, at(now));
+            let far = third.error_bound_from(&first, at(now));
+            let near = third.error_bound_from(&second, at(now));
             assert!(far.bound_ns >= near.bound_ns && far.drift_ppb >= near.drift_ppb);
         }
     }
@@ -165,8 +170,8 @@ mod tests {
     fn a_new_epoch_resets_the_bound() {
         let [_, _, third] = three_leaders();
         let bumped = third.followed_by(&opened(2, 10, 50, 0, 0));
-        assert_eq!((bumped.epoch, bumped.term, bumped.doubt), (2, 10, Doubt::default()));
-        assert_eq!(bumped.doubt_from(&third, at(60)), Doubt::UNKNOWN);
+        assert_eq!((bumped.epoch, bumped.term, bumped.error_bound), (2, 10, ErrorBound::default()));
+        assert_eq!(bumped.error_bound_from(&third, at(60)), ErrorBound::UNKNOWN);
         // No leader should open an older epoch. If one does, the current epoch stays.
         assert_eq!(bumped.followed_by(&opened(1, 11, 60, 5, 0)).epoch, 2);
     }
@@ -178,8 +183,8 @@ mod tests {
             let extreme = log::ClockEpoch { since: extreme, ..opened(1, 1, 0, extreme, extreme) };
             let next = succession.followed_by(&extreme);
             assert!(next.since >= succession.since);
-            assert!(next.doubt.bound_ns >= succession.doubt.bound_ns);
-            assert!(next.doubt_from(&succession, SharedTime(i64::MAX)).bound_ns >= 0);
+            assert!(next.error_bound.bound_ns >= succession.error_bound.bound_ns);
+            assert!(next.error_bound_from(&succession, SharedTime(i64::MAX)).bound_ns >= 0);
             assert_eq!(Succession::from_wire(&next.to_wire()), next);
             succession = next;
         }

@@ -377,7 +377,7 @@ mod largest {
     fn the_largest_possible_snapshot_is_within_the_snapshot_limit() {
         let count = |count: usize| count as u64;
         let unused = log::UnusedTrack { track: id(), since: i64::MIN };
-        let replaced = log::Replacement { place: u64::MAX, node: u64::MAX };
+        let replaced = log::Replacement { node_id: u64::MAX, node: u64::MAX };
         let part = wire::LeftOut { entry: u64::MAX, at_ms: i64::MIN, length_ms: u32::MAX };
         let parts = [
             // A repeated entry is both in the queue and in the history.
@@ -392,7 +392,7 @@ mod largest {
             ("unused tracks", count(limits::TRACKS_MAX) * in_list(&unused)),
             ("lost tracks", count(limits::TRACKS_MAX) * (2 + count(id().len()))),
             ("sessions", count(limits::SESSIONS_MAX) * in_list(&session())),
-            ("places", (limits::PLACE_MAX + 1) * in_list(&replaced)),
+            ("places", (limits::NODE_ID_MAX + 1) * in_list(&replaced)),
             (
                 "accounts",
                 count(limits::ACCOUNTS_MAX)
@@ -432,7 +432,7 @@ mod largest {
 
     #[test]
     fn the_largest_operation_fits_into_the_log() {
-        let holders = (0..=limits::PLACE_MAX).map(|place| u64::MAX - place).collect();
+        let holders = (0..=limits::NODE_ID_MAX).map(|node_id| u64::MAX - node_id).collect();
         let register = log::RegisterTrack { track: Some(track()), holders };
         let name = text(limits::ROOM_NAME_BYTES_MAX);
         let rename = RoomCommand {

@@ -36,13 +36,13 @@ impl Live {
     }
 
     fn ask(&mut self, command: &Command) -> Result<(), Rejection> {
-        if let Some(kind) = self.judge(command)? {
-            self.room.fold(&event(self.room.revision().0 + 1, self.now, kind)).unwrap();
+        if let Some(kind) = self.validate(command)? {
+            self.room.apply(&event(self.room.revision().0 + 1, self.now, kind)).unwrap();
         }
         Ok(())
     }
 
-    fn judge(&self, command: &Command) -> Result<Option<EventKind>, Rejection> {
+    fn validate(&self, command: &Command) -> Result<Option<EventKind>, Rejection> {
         let song = match command {
             // Here a song's name says how long it is.
             Command::Enqueue { track, title, .. } => {
@@ -52,7 +52,7 @@ impl Live {
             }
             _ => None,
         };
-        self.room.judge(command, &"ann".into(), song, self.now)
+        self.room.validate(command, &"ann".into(), song, self.now)
     }
 
     fn wait(&mut self, secs: i64) {
@@ -231,7 +231,7 @@ proptest! {
             Command::Shuffle { seed: 1 },
         ];
         for command in edits.chain(others) {
-            prop_assert_eq!(once.judge(&command), often.judge(&command), "{:?}", command);
+            prop_assert_eq!(once.validate(&command), often.validate(&command), "{:?}", command);
         }
         for live in [&mut once, &mut often] {
             prop_assert_eq!(&live.queue(), &queue);

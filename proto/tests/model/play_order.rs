@@ -100,7 +100,7 @@ fn a_repeated_list_starts_again_after_its_only_song_has_played_as_a_request() {
 /// Returns how many clips have interrupted a song.
 fn run_seeds(default_seeds: &str, changes: Changes) -> usize {
     #[cfg(feature = "planted")]
-    jam_proto::planted::Bug::plant_as_told();
+    jam_proto::planted::Bug::plant_from_env();
     #[expect(clippy::disallowed_methods, reason = "it only chooses the seeds")]
     let seeds = std::env::var("JAM_SEEDS").unwrap_or_else(|_| default_seeds.to_owned());
     let (from, to) = seeds.split_once("..").expect("JAM_SEEDS is A..B");

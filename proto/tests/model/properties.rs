@@ -206,7 +206,7 @@ proptest! {
                 for event in events {
                     prop_assert_eq!(&Event::from_wire(&event.to_wire()), &Ok(event.clone()));
                     match client.get_mut(&code) {
-                        Some(room) => prop_assert_eq!(room.fold(&event), Ok(())),
+                        Some(room) => prop_assert_eq!(room.apply(&event), Ok(())),
                         None => drop(client.insert(code.clone(), Room::begin(&event).unwrap())),
                     }
                 }
@@ -325,12 +325,12 @@ fn exercise_room(mut room: Room, events: &[Event], time: SharedTime) {
         let event =
             Event { revision: Revision(room.revision().0.wrapping_add(1)), ..event.clone() };
         // This is refused if the revision has its largest value.
-        let _ = room.fold(&event);
+        let _ = room.apply(&event);
         room.at(time);
         room.queue_at(time);
         room.next_after(time, 3);
-        let judged = room.judge(&Command::Back { entry: None }, &"eve".into(), None, time);
-        assert!(judged.is_ok() || judged.is_err());
+        let validated = room.validate(&Command::Back { entry: None }, &"eve".into(), None, time);
+        assert!(validated.is_ok() || validated.is_err());
         room.to_wire();
     }
 }

@@ -67,8 +67,8 @@ impl Party {
         may(&by, room.role_of(&by).ok()?, room.settings(), command, room, *now).ok()?;
         let song =
             Arc::new(Song::of(TRACK, &Track { frames: 60, sample_rate: 1, ..Track::default() }));
-        let kind = room.judge(command, &by, Some(song), *now).ok()??;
-        room.fold(&Event {
+        let kind = room.validate(command, &by, Some(song), *now).ok()??;
+        room.apply(&Event {
             revision: Revision(room.revision().0 + 1),
             stamp: *now,
             effective_at: *now,

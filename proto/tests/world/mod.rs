@@ -267,7 +267,7 @@ impl World {
                 };
                 printed.push(before + &show::event(&event));
                 match self.clients.get_mut(&code) {
-                    Some(client) => client.fold(&event).unwrap(),
+                    Some(client) => client.apply(&event).unwrap(),
                     None => drop(self.clients.insert(code.clone(), Room::begin(&event).unwrap())),
                 }
             }

@@ -29,16 +29,16 @@ impl Director {
         match kind {
             FaultKind::DiskFull { .. } => {
                 if let Some(volume) = &managed.volume
-                    && !managed.is_dark
+                    && !managed.is_powered_off
                 {
                     volume.fill()?;
                 }
             }
 
             FaultKind::DiskError { .. } => match &managed.volume {
-                Some(volume) if !managed.is_dark => {
+                Some(volume) if !managed.is_powered_off => {
                     volume.fail()?;
-                    managed.is_dark = true;
+                    managed.is_powered_off = true;
                 }
                 Some(_) => {}
                 None => tamper_with_syncs(managed, number, Tampering::Error("EIO"), &self.journal)?,

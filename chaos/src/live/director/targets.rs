@@ -16,7 +16,7 @@ impl Director {
         self.managed_nodes.iter().all(|(node_id, managed)| {
             let is_exempt = is_repeated_wipe && *node_id == target;
             let is_answering = status.there.contains(node_id);
-            (is_answering || is_exempt) && managed.down.is_empty() && !managed.is_dark
+            (is_answering || is_exempt) && managed.down.is_empty() && !managed.is_powered_off
         })
     }
 

@@ -67,11 +67,11 @@ fn an_attack_is_compared_with_the_next_control() {
         missed(&results),
         ["requests during posts, p99", "requests during pings, p99", "first answer after pings"]
     );
-    assert_eq!(results.untold, Vec::<String>::new());
+    assert_eq!(results.unreported, Vec::<String>::new());
 
     // On a machine that stalled, no time limit is checked.
     let results = measure(&history, &all, &Budget::default(), false);
-    assert_eq!((missed(&results).len(), results.untold.len()), (0, 1));
+    assert_eq!((missed(&results).len(), results.unreported.len()), (0, 1));
 }
 
 #[test]
@@ -94,13 +94,13 @@ fn missing_measurements_are_reported() {
     reads(&mut history, 0, 10, &Answer::NoRoom);
     let unseen = Attacked { peak_kib: 0, ..attacked(Attack::Lists, 5000) };
     let results = measure(&history, &[unseen], &Budget::default(), true);
-    let reasons = results.untold.join("; ");
+    let reasons = results.unreported.join("; ");
     for part in ["no control", "fewer than 20", "how much memory", "nothing was answered"] {
         assert!(reasons.contains(part), "{part}: {reasons}");
     }
 
     let results = measure(&history, &[], &Budget::default(), true);
-    assert!(results.figures.is_empty() && results.untold.is_empty(), "nobody attacked");
+    assert!(results.figures.is_empty() && results.unreported.is_empty(), "nobody attacked");
 }
 
 #[test]
@@ -113,7 +113,7 @@ fn liars_may_not_make_a_room_wait() {
 
     let all = [attacked(Attack::Liars, 1000), attacked(Attack::Burn, 2000)];
     let results = measure(&history, &all, &Budget::default(), true);
-    assert!(results.untold.join("; ").contains("liars"), "nothing shows it");
+    assert!(results.unreported.join("; ").contains("liars"), "nothing shows it");
 
     for (ahead_ms, broken) in
         [(450, vec![]), (3000, vec!["commands during liars, announced furthest ahead"])]
@@ -121,7 +121,7 @@ fn liars_may_not_make_a_room_wait() {
         push_command(&mut history, 1200, "R", ahead_ms);
         let results = measure(&history, &all, &Budget::default(), true);
         assert_eq!(missed(&results), broken);
-        assert!(results.untold.is_empty(), "{:?}", results.untold);
+        assert!(results.unreported.is_empty(), "{:?}", results.unreported);
     }
 }
 
@@ -173,7 +173,7 @@ fn two_processors(others_share: f64, waited_ms: i64) -> Contention {
 
 fn assert_inconclusive(results: &UnderAttack, reason: &str) {
     assert_eq!(missed(results), Vec::<&str>::new());
-    assert!(results.untold.join("; ").contains(reason), "{:?}", results.untold);
+    assert!(results.unreported.join("; ").contains(reason), "{:?}", results.unreported);
 }
 
 #[test]
@@ -193,7 +193,7 @@ fn waits_for_a_processor_excuse_only_their_own_length() {
     assert_eq!(missed(&results), ["requests during pings, p99"]);
 
     let results = measure_flood([25, 10, 10], 0.3, two_processors(0.05, 20));
-    assert!(missed(&results).is_empty() && results.untold.is_empty(), "{results:?}");
+    assert!(missed(&results).is_empty() && results.unreported.is_empty(), "{results:?}");
 }
 
 #[test]
@@ -208,6 +208,6 @@ fn a_disturbed_control_decides_only_clear_cases() {
     assert_inconclusive(&measure_idle([40, 187, 10]), "its control was disturbed");
     assert_inconclusive(&measure_idle([40, 10, 187]), "a control was as slow");
 
-    assert_eq!(measure_idle([20, 187, 10]).untold, Vec::<String>::new());
+    assert_eq!(measure_idle([20, 187, 10]).unreported, Vec::<String>::new());
     assert_eq!(missed(&measure_idle([300, 10, 187])), ["requests during pings, p99"]);
 }

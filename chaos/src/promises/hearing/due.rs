@@ -76,7 +76,7 @@ impl<'a> Rooms<'a> {
         for (_, (event, _)) in events.range(from + 1..=revision) {
             let event = Event::from_wire(event).ok()?;
             match &mut room {
-                Some(room) => room.fold(&event).ok()?,
+                Some(room) => room.apply(&event).ok()?,
                 None => room = Some(Room::begin(&event)?),
             }
         }

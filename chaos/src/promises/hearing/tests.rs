@@ -98,7 +98,7 @@ fn seek(story: &mut Story, entry: u64, secs: i64) {
 }
 
 fn verdict(story: &Story) -> Verdict {
-    judge(&story.history, &Replay::of(&story.history), &Bounds::default())
+    check(&story.history, &Replay::of(&story.history), &Bounds::default())
 }
 
 /// Changes the stretches that start at or after a true time.

@@ -211,7 +211,7 @@ impl AnsweredCommand {
         effective_at: SharedTime,
     ) -> Result<Option<EventKind>, Rejection> {
         let song = self.track.as_ref().and_then(song);
-        let validated = room.judge(command, &self.user.as_str().into(), song, effective_at);
+        let validated = room.validate(command, &self.user.as_str().into(), song, effective_at);
         // The history records replies without their phrases.
         validated.map_err(|rejection| rejection.with_phrase(None))
     }
@@ -237,7 +237,7 @@ fn apply_event(room: Option<&Room>, event: &Event) -> Option<Effect> {
         Some(room) if event.effective_at < room.last_effective() => return None,
         Some(room) => {
             let mut room = room.clone();
-            room.fold(event).ok()?;
+            room.apply(event).ok()?;
             room
         }
     };

@@ -10,7 +10,7 @@ use super::*;
 use crate::history::{Answer, Request, What};
 
 fn verdict(story: &Story) -> Verdict {
-    judge(&story.history, &Replay::of(&story.history))
+    check(&story.history, &Replay::of(&story.history))
 }
 
 fn enqueue() -> Command {
@@ -265,9 +265,9 @@ fn a_search_over_its_budget_is_inconclusive() {
         story.read("cat");
     }
     let replay = Replay::of(&story.history);
-    judge_within(10, &story.history, &replay)
+    check_within(10, &story.history, &replay)
         .assert_open("no order of the 17 operations in ABCD-EFGH-JKMN was found within 10 steps");
-    judge_within(18, &story.history, &replay).assert_held();
+    check_within(18, &story.history, &replay).assert_held();
 }
 
 #[test]

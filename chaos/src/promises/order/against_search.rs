@@ -7,7 +7,7 @@ use super::super::linearizable;
 use super::super::replay::Replay;
 use super::super::story::{ROOM, Story, reply_answer};
 use super::super::verdict::Verdict;
-use super::judge;
+use super::check;
 use crate::history::{Answer, Request};
 
 const COMMANDS: usize = 3;
@@ -83,7 +83,7 @@ impl SmallHistory {
     }
 
     /// The verdicts of both checkers.
-    fn judge(&self) -> [Verdict; 2] {
+    fn check(&self) -> [Verdict; 2] {
         let mut story = Story::begin();
         let mut later = story.clone();
         let mut rooms = vec![later.room()];
@@ -121,7 +121,7 @@ impl SmallHistory {
         }
 
         let replay = Replay::of(&story.history);
-        [judge(&story.history, &replay), linearizable::judge(&story.history, &replay)]
+        [check(&story.history, &replay), linearizable::check(&story.history, &replay)]
     }
 }
 
@@ -143,7 +143,7 @@ fn both_checkers_agree_with_a_brute_force_search() {
     for seed in 0..HISTORIES {
         let small = SmallHistory::random(seed);
         let expected = small.is_linearizable();
-        for verdict in small.judge() {
+        for verdict in small.check() {
             assert_eq!(verdict.is_held(), expected, "seed {seed}: {verdict}");
         }
         if expected {

@@ -13,7 +13,7 @@ use super::{Bounds, stall_reason};
 use crate::history::{Digest, Got, History, What};
 
 /// Checks the history after the record `healed`, which was written at `healed_ns`.
-pub fn judge(
+pub fn check(
     history: &History,
     replay: &Replay<'_>,
     healed: usize,

@@ -18,7 +18,7 @@ const COUNTED_UP: Flicks = Flicks(1_000);
 
 /// Checks each epoch after the first one. Its starting time is checked only at feature level 1 or
 /// above, because the older rules guarantee nothing about it.
-pub fn judge(history: &History, replay: &Replay<'_>, bounds: &Bounds, findings: &mut Findings) {
+pub fn check(history: &History, replay: &Replay<'_>, bounds: &Bounds, findings: &mut Findings) {
     let mut level = FeatureLevel::FIRST;
     let mut epoch = 0;
     let mut bumps = 0;

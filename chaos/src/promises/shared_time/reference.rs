@@ -67,7 +67,7 @@ type Tenures<'a> = BTreeMap<Tenure, Vec<Reading<'a>>>;
 
 /// Checks the leaders' clocks, each by itself and across leader changes, and then every other
 /// node's error bound against them.
-pub fn judge(history: &History, replay: &Replay<'_>, bounds: &Bounds, findings: &mut Findings) {
+pub fn check(history: &History, replay: &Replay<'_>, bounds: &Bounds, findings: &mut Findings) {
     let records = history.records.iter().enumerate();
     let readings: Vec<Reading<'_>> = records
         .filter_map(|(record, recorded)| match &recorded.what {
@@ -254,7 +254,7 @@ fn check_error_bound(
     // relative to its predecessor counts too.
     let unheard_ns = match (opened.get(&(epoch, bound_term)), opened.get(&(epoch, term))) {
         (Some(heard), Some(last)) => {
-            last.doubt_from(heard, SharedTime(reading.sample.shared)).bound_ns
+            last.error_bound_from(heard, SharedTime(reading.sample.shared)).bound_ns
         }
         _ => return,
     };

@@ -1,4 +1,4 @@
-//! Adds up the runs of one command, and judges them as a whole.
+//! Adds up the runs of one command, and checks them as a whole.
 
 use serde_json::json;
 
@@ -84,7 +84,7 @@ impl Batch {
         if self.has_store {
             required.push(sometimes::EVICTED_SONG_QUEUED);
         }
-        let coverage = self.counters.judge(&required);
+        let coverage = self.counters.check(&required);
         if requires_coverage && !coverage.is_held() {
             output.say(format_args!("inconclusive: {coverage}"));
             return report::Outcome::Inconclusive;

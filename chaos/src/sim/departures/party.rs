@@ -224,7 +224,7 @@ impl Party {
 
             let request = node.request(TransferRequest { to: node_id })?;
             let reply = ClusterClient::new(node.channel()?).transfer(request).await?;
-            ensure!(jam_proto::place::of(reply.get_ref().leader) == node_id, "another leads");
+            ensure!(jam_proto::node_id::of(reply.get_ref().leader) == node_id, "another leads");
             Ok(())
         })?;
         self.wait_for_voters(ALL.len())

@@ -9,7 +9,7 @@ use anyhow::{Context, Result, ensure};
 use jam_audio::{OutputSpec, PlayerConfig, Sink, VirtualSpec};
 use jam_proto::command::Command;
 use jam_proto::ids::EntryId;
-use jam_proto::place;
+use jam_proto::node_id;
 use jam_proto::rules::Setting;
 
 use super::audience::{self, ListenerProbe};
@@ -70,7 +70,7 @@ pub(super) fn simulate(seed: u64) -> Result<String> {
     let fault_at = earliest_fault + Duration::from_millis(draws.below(3_000));
     sim.run_for(fault_at.saturating_sub(sim.hosts.elapsed()))?;
     let old_leader = last_leader(&sim.context.recorder)?;
-    let fault = single_node_fault(seed, place::of(old_leader.node));
+    let fault = single_node_fault(seed, node_id::of(old_leader.node));
     sim.inject(1, &fault)?;
 
     wait_for_song(&mut sim, &steady, AFTER_SKIP - 1)?;

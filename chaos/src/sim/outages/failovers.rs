@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
-use jam_proto::place;
+use jam_proto::node_id;
 
 use super::{Simulation, single_node_fault};
 use crate::history::recorder::HistoryRecorder;
@@ -43,7 +43,7 @@ pub(super) fn simulate(seed: u64) -> Result<String> {
     sim.wait_until("the end of the song", || recorder.now_ns() >= fault_ns)?;
 
     let old_leader = last_leader(&recorder)?;
-    let fault = single_node_fault(seed, place::of(old_leader.node));
+    let fault = single_node_fault(seed, node_id::of(old_leader.node));
     sim.inject(1, &fault)?;
     sim.run_for(AFTER_FAULT)?;
     let until_ns = recorder.now_ns();

@@ -203,7 +203,7 @@ impl Run {
             self.leader = shard.epoch().node;
 
             // Only a firing reopens the requests.
-            let are_requests_closed = shard.are_requests_closed(room);
+            let are_requests_closed = shard.evenings().are_requests_closed(room);
             if self.are_requests_closed && !are_requests_closed {
                 self.firings.push(secs);
             }

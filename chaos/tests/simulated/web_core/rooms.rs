@@ -56,7 +56,7 @@ impl Story {
 
     fn then(&mut self, ms: i64, kind: EventKind) {
         let mut room = self.last().clone();
-        room.fold(&event(room.revision().0 + 1, ms, kind)).expect("it follows");
+        room.apply(&event(room.revision().0 + 1, ms, kind)).expect("it follows");
         self.0.push((ms, room));
     }
 

@@ -154,7 +154,7 @@ impl Sim {
 
     fn event(&mut self, seconds: f64, kind: EventKind) {
         let revision = self.room.revision().0 + 1;
-        self.room.fold(&event(revision, seconds, kind)).expect("events follow each other");
+        self.room.apply(&event(revision, seconds, kind)).expect("events follow each other");
     }
 
     fn publish(&mut self) {

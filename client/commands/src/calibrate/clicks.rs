@@ -114,7 +114,7 @@ pub fn room(now: SharedTime) -> Arc<Room> {
     let mut room = Room::begin(&event(1, created)).expect("a room begins with its creation");
     let later_events = [EventKind::Enqueued { entry, before: None }, EventKind::Played];
     for (revision, kind) in (2..).zip(later_events) {
-        room.fold(&event(revision, kind)).expect("they follow each other");
+        room.apply(&event(revision, kind)).expect("they follow each other");
     }
     Arc::new(room)
 }

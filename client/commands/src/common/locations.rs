@@ -67,7 +67,7 @@ pub(crate) async fn find(
     songs: &[Song],
     output: Output,
 ) -> Result<Vec<String>, Failure> {
-    let probed = timeout(options.deadline, cluster.door().needs_credentials()).await;
+    let probed = timeout(options.deadline, cluster.client().needs_credentials()).await;
     // Paths and tickets work either way, so they are used if the node does not answer.
     let is_open = probed.ok().flatten() == Some(false);
     if is_open && cluster.dialer().login().is_none() {

@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use indicatif::ProgressBar;
 use jam_listener::error::Failure;
-use jam_listener::net::node_id;
 use jam_listener::options::Options;
 use jam_listener::print::output::{Capture, Output};
 use jam_listener::print::text;
+use jam_proto::node_id;
 use jam_proto::wire::v1::sources_client::SourcesClient;
 use jam_proto::wire::v1::{LibraryStatus, ScanRequest, SourceStatus};
 use serde_json::json;

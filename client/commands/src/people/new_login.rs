@@ -4,7 +4,7 @@ use std::io;
 use std::path::Path;
 
 use jam_listener::error::Failure;
-use jam_listener::net::connection::ask_as_stranger;
+use jam_listener::net::connection::ask_unauthenticated;
 use jam_listener::net::invite_link::{InviteLink, NoInvite, is_link};
 use jam_listener::net::login::{Login, Reach, Saved};
 use jam_listener::options::{Options, RoomArg};
@@ -122,9 +122,10 @@ async fn register_guest(
     let device = device.device.clone().unwrap_or_else(machine_name);
     let credentials = Credentials { device, ..credentials.clone() };
     let dialer = options.dialer()?;
-    let registered = ask_as_stranger(&dialer, options.servers()?, options.deadline, async |node| {
-        guest.register(node.unsigned(), credentials.clone()).await.map(Response::new)
-    });
+    let registered =
+        ask_unauthenticated(&dialer, options.servers()?, options.deadline, async |node| {
+            guest.register(node.unsigned(), credentials.clone()).await.map(Response::new)
+        });
 
     match registered.await {
         Err(failure) if failure.code() == ErrorCode::LoggedOut => Ok(None),
@@ -154,12 +155,17 @@ async fn obtain_login(
     credentials.refresh_token = token.0.to_vec();
     credentials.device = device.device.unwrap_or_else(machine_name);
     let reply =
-        ask_as_stranger(&dialer, options.servers()?, options.deadline, async |node| match method {
-            LoginMethod::Register => node.auth().register(credentials.clone()).await,
-            LoginMethod::LogIn => node.auth().log_in(credentials.clone()).await,
-            LoginMethod::Enter => node.auth().enter(credentials.clone()).await,
-            LoginMethod::Recover => node.auth().recover(credentials.clone()).await,
-        });
+        ask_unauthenticated(
+            &dialer,
+            options.servers()?,
+            options.deadline,
+            async |node| match method {
+                LoginMethod::Register => node.auth().register(credentials.clone()).await,
+                LoginMethod::LogIn => node.auth().log_in(credentials.clone()).await,
+                LoginMethod::Enter => node.auth().enter(credentials.clone()).await,
+                LoginMethod::Recover => node.auth().recover(credentials.clone()).await,
+            },
+        );
 
     let reply = reply.await.inspect_err(|failure| {
         if failure.code() == ErrorCode::Unauthenticated {

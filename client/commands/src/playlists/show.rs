@@ -97,7 +97,7 @@ impl Service<'_> {
 
     /// The URL at which browsers and other players reach the cluster.
     pub(super) async fn base_url(&self) -> Result<String, Failure> {
-        let node = self.catalog.cluster.door();
+        let node = self.catalog.cluster.client();
         let fetching = node.post("/web/address", ADDRESS_BYTES_MAX);
         let body = timeout(self.options.deadline, fetching).await.ok().flatten();
         if body.is_none() {

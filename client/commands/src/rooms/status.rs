@@ -12,7 +12,7 @@ use jam_listener::print::speakers::one_each;
 use jam_listener::print::template::Template;
 use jam_listener::print::{colour, text};
 use jam_proto::event::{Entry, Repeat};
-use jam_proto::place;
+use jam_proto::node_id;
 use jam_proto::playing::Sound;
 use jam_proto::quality::Quality;
 use jam_proto::wire::v1 as wire;
@@ -122,7 +122,7 @@ fn status_json(view: &View, order: Option<&wire::OrderPage>, details: &LiveDetai
         "frames": entry.map(|entry| entry.frames),
         "sample_rate": entry.map(|entry| entry.sample_rate),
         "shared_time_ns": view.now().as_nanos(),
-        "leader": place::of(view.reply.leader),
+        "leader": node_id::of(view.reply.leader),
         "term": view.reply.term,
         "epoch": view.reply.epoch,
         "expires_in_secs": view.reply.expires_in_secs,

@@ -130,14 +130,14 @@ mod tests {
         Speaker { id: "run".into(), house: "den".into(), ..Default::default() }
     }
 
-    fn judged(speakers: Vec<Speaker>, house: Vec<HouseSpeaker>) -> Result<(), Failure> {
+    fn validated(speakers: Vec<Speaker>, house: Vec<HouseSpeaker>) -> Result<(), Failure> {
         outcome(SpeakerList { speakers, house, ..Default::default() }, &den(), "party").map(drop)
     }
 
     #[test]
     fn a_hand_off_has_succeeded_only_if_the_speaker_sounds_in_that_room() {
         let after = |room: &str, sounds| {
-            judged(vec![Speaker { room: room.into(), sounds, take: 1, ..den() }], Vec::new())
+            validated(vec![Speaker { room: room.into(), sounds, take: 1, ..den() }], Vec::new())
         };
 
         assert!(after("party", true).is_ok());
@@ -154,12 +154,12 @@ mod tests {
             is_running: true,
             ..Default::default()
         };
-        assert!(judged(vec![den()], vec![bridge]).is_ok());
+        assert!(validated(vec![den()], vec![bridge]).is_ok());
     }
 
     #[test]
     fn the_outcome_is_unknown_if_the_speaker_has_left_the_list() {
-        assert!(matches!(judged(Vec::new(), Vec::new()), Err(Failure::Unknown { .. })));
+        assert!(matches!(validated(Vec::new(), Vec::new()), Err(Failure::Unknown { .. })));
     }
 
     #[test]

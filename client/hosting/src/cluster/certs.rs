@@ -13,7 +13,7 @@ use jam_certs::{Authority, Contents, Issued, NotMade, PemPair, certificates};
 use jam_listener::error::Failure;
 use jam_listener::print::dates::day;
 use jam_listener::print::output::Output;
-use jam_proto::limits::PLACE_MAX;
+use jam_proto::limits::NODE_ID_MAX;
 use jam_world::system;
 use serde_json::json;
 
@@ -73,7 +73,7 @@ fn wanted(args: &CertsArgs) -> Result<BTreeMap<u64, Vec<String>>, Failure> {
 /// The nodes that have a certificate in the folder, and the hosts that each certificate names.
 fn known(folder: &Path) -> Result<BTreeMap<u64, Vec<String>>, Failure> {
     let mut known = BTreeMap::new();
-    for node in 1..=PLACE_MAX {
+    for node in 1..=NODE_ID_MAX {
         let file = Files::of_node(folder, node).certificate;
         let text = match fs::read(&file) {
             Ok(text) => text,
@@ -142,7 +142,7 @@ fn show_issued(issued: &Issued, hosts: &[String], files: &Files, output: Output)
     output.show(
         || {
             json!({
-                "node": name.place,
+                "node": name.node_id,
                 "name": name.to_string(),
                 "hosts": hosts,
                 "certificate": files.certificate,
@@ -153,7 +153,7 @@ fn show_issued(issued: &Issued, hosts: &[String], files: &Files, output: Output)
         || {
             format!(
                 "node {}: {} and {}, for {}, valid until {}",
-                name.place,
+                name.node_id,
                 files.certificate.display(),
                 files.key.display(),
                 hosts.join(" and "),

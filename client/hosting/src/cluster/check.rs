@@ -440,7 +440,7 @@ fn check_time(survey: &Survey, report: &NodeReport, found: &mut Findings) {
     let limit = report.clock_error_max_ns.unwrap_or(CLOCK_ERROR_NS_MAX);
     let is_off = report.clock_error_ns.is_none_or(|error| error > limit);
     // An edge never leads, and may be far away.
-    if report.hears_leader && is_off && !jam_proto::place::is_edge(report.id) {
+    if report.hears_leader && is_off && !jam_proto::node_id::is_edge(report.id) {
         found.add(
             Kind::ClockOff,
             format!("has poor clock sync ({}).", text::error(report.clock_error_ns)),

@@ -3,7 +3,7 @@
 use jam_listener::error::Failure;
 use jam_listener::net::connection::ClusterConnection;
 use jam_listener::print::text;
-use jam_proto::place;
+use jam_proto::node_id;
 use jam_proto::wire::v1::{AutomaticBackup, BackupKind, InspectRequest, NodeReport};
 use serde_json::{Value, json};
 
@@ -41,7 +41,7 @@ impl Overdue {
         });
         let reports = asked.await?.reports;
 
-        let own = place::of(cluster.status().answered_by);
+        let own = node_id::of(cluster.status().answered_by);
         let all = reports.iter().flat_map(Self::in_report);
         Ok(all
             .filter(|backup| backup.node == own || backup.kind == BackupKind::Scheduled)
@@ -61,7 +61,7 @@ impl Overdue {
         if let Some(problem) = &backup.problem {
             what += &format!(" The last attempt failed: {}.", text::clean(problem));
         }
-        Self { node: place::of(report.id), kind, last_unix: backup.last_unix, what, advice }
+        Self { node: node_id::of(report.id), kind, last_unix: backup.last_unix, what, advice }
     }
 
     /// The whole warning, with its advice.

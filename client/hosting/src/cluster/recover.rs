@@ -108,7 +108,7 @@ fn losses(state: &State, own: &NodeReport) -> String {
     if own.songs_missing > 0 {
         losses += &format!(" It lacks {} of songs.", count(own.songs_missing as usize, "file"));
     }
-    if jam_proto::place::is_edge(own.id) {
+    if jam_proto::node_id::is_edge(own.id) {
         losses += " It is an edge, so it lacks every song that is neither in its cache nor on a node that still runs.";
     }
 

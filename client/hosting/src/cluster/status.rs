@@ -164,7 +164,7 @@ fn status_json(survey: &Survey) -> Value {
 /// Nodes report an edge as a learner, because `jam` of earlier releases counts every other role
 /// as a voter.
 fn role(node: &NodeStatus) -> &str {
-    if jam_proto::place::is_edge(node.id) { "edge" } else { &node.role }
+    if jam_proto::node_id::is_edge(node.id) { "edge" } else { &node.role }
 }
 
 fn node_json(node: &NodeStatus) -> Value {

@@ -2,10 +2,9 @@
 
 use jam_listener::error::{Failure, malformed};
 use jam_listener::net::connection::ClusterConnection;
-use jam_listener::net::node_id;
 use jam_listener::print::text;
 use jam_proto::error_code::ErrorCode;
-use jam_proto::place;
+use jam_proto::node_id;
 use jam_proto::wire::v1::{
     ClusterStatusReply, InspectReply, InspectRequest, MachineStatus, NodeReport, NodeStatus,
     ShowFailoverReply, ShowFailoverRequest, SourceStatus,
@@ -151,7 +150,11 @@ impl Survey {
 
     /// The node id (the `--id` of jamd, which operators use) for a Raft id.
     pub fn node_id_of(&self, id: u64) -> u64 {
-        self.status.nodes.iter().find(|node| node.id == id).map_or(place::of(id), |node| node.place)
+        self.status
+            .nodes
+            .iter()
+            .find(|node| node.id == id)
+            .map_or(node_id::of(id), |node| node.place)
     }
 
     /// Sentences that name the running nodes that are still to be upgraded, if there are any.
@@ -234,7 +237,7 @@ impl Member<'_> {
     }
 
     pub fn is_edge(&self) -> bool {
-        place::is_edge(self.node.id)
+        node_id::is_edge(self.node.id)
     }
 
     /// Whether it is somebody's own machine, which runs `jam host`, and not a server.

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use jam_commands::people::calls::{ask, change};
 use jam_listener::error::Failure;
-use jam_listener::net::connection::ask_as_stranger;
+use jam_listener::net::connection::ask_unauthenticated;
 use jam_listener::net::login::{Login, Saved};
 use jam_listener::options::Options;
 use jam_proto::error_code::ErrorCode;
@@ -173,9 +173,10 @@ async fn register(
         let name = if number == 1 { user.clone() } else { format!("{user} {number}") };
         let login = Credentials { name, password: password.clone(), ..device.clone() };
         let request = Credentials { invite: secret.0.to_vec(), ..login.clone() };
-        let registered = ask_as_stranger(&dialer, local.servers()?, local.deadline, async |node| {
-            node.auth().register(request.clone()).await
-        });
+        let registered =
+            ask_unauthenticated(&dialer, local.servers()?, local.deadline, async |node| {
+                node.auth().register(request.clone()).await
+            });
         match registered.await {
             Err(failure) if failure.code() == ErrorCode::NameTaken => {}
             Err(failure) if failure.code() == ErrorCode::Invalid => {
@@ -196,7 +197,7 @@ async fn register(
 }
 
 async fn send_login(local: &Options, request: Credentials) -> Result<wire::Login, Failure> {
-    ask_as_stranger(&local.dialer()?, local.servers()?, local.deadline, async |node| {
+    ask_unauthenticated(&local.dialer()?, local.servers()?, local.deadline, async |node| {
         node.auth().log_in(request.clone()).await
     })
     .await

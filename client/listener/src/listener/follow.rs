@@ -353,7 +353,7 @@ impl Follower {
             match &mut room {
                 Some(room) if event.revision <= room.revision() => continue,
                 Some(room) => {
-                    if let Err(out_of_order) = room.fold(&event) {
+                    if let Err(out_of_order) = room.apply(&event) {
                         self.start_over = true;
                         return Err(out_of_order.to_string());
                     }

@@ -115,7 +115,7 @@ mod tests {
         let mut events = events.collect::<Vec<_>>().into_iter();
         let mut room = Room::begin(&events.next().expect("the first")).expect("it begins a room");
         for event in events {
-            room.fold(&event).expect("they follow each other");
+            room.apply(&event).expect("they follow each other");
         }
         room
     }

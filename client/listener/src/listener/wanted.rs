@@ -100,10 +100,10 @@ mod tests {
         for next in
             [event(2, 4, queued(1)), event(3, 6, queued(2)), event(4, 10, EventKind::Played)]
         {
-            room.fold(&next).expect("they follow each other");
+            room.apply(&next).expect("they follow each other");
         }
         assert_eq!(frames(&room, 10), [0]);
-        room.fold(&event(5, 31, sought)).expect("it follows");
+        room.apply(&event(5, 31, sought)).expect("it follows");
         assert_eq!(frames(&room, 30), [20_000, 70_000, 0]);
         assert_eq!(frames(&room, 31), [70_000, 0]);
     }

@@ -32,7 +32,7 @@ use self::give_up::gave_up;
 pub use self::node_client::{Dialer, NodeClient};
 pub(crate) use self::node_client::{OPTIONS, SNAPSHOT_BYTES_MAX};
 pub use self::signed::{Credential, Signed};
-pub use self::unauthenticated::ask_as_stranger;
+pub use self::unauthenticated::ask_unauthenticated;
 use crate::error::Failure;
 use crate::error::call_error::CallError;
 use crate::net::connection::addresses::add_missing;
@@ -129,7 +129,7 @@ impl ClusterConnection {
     }
 
     /// The connection to the node in use.
-    pub fn door(&self) -> NodeClient {
+    pub fn client(&self) -> NodeClient {
         self.node.clone()
     }
 
@@ -265,7 +265,7 @@ impl ClusterConnection {
             let left = self.deadline.saturating_duration_since(Instant::now());
             let wait = self.attempt_timeout.min(left);
             let node_time = wait.saturating_sub(ANSWER_MARGIN).max(wait / 2);
-            let error = match timeout(wait, op(self.door(), node_time)).await {
+            let error = match timeout(wait, op(self.client(), node_time)).await {
                 Ok(Ok(response)) => return Ok(response.into_inner()),
                 Ok(Err(status)) => CallError::of(&status),
                 Err(_) => CallError::new(ErrorCode::Unknown, "the node did not answer in time"),

@@ -5,7 +5,7 @@ use std::fmt;
 use jam_link::NoAnswer;
 use jam_proto::event::Event;
 use jam_proto::ids::{RoomCode, TrackId};
-use jam_proto::place;
+use jam_proto::node_id;
 use jam_proto::sync::clock_follower::{LeaderChange, Moved, TimeSource};
 use tokio::sync::mpsc;
 
@@ -203,11 +203,11 @@ impl From<LeaderChange> for News {
     fn from(change: LeaderChange) -> Self {
         match change {
             LeaderChange::Answers(TimeSource { node, term, epoch }) => {
-                Self::Leader { node: place::of(node), term, epoch }
+                Self::Leader { node: node_id::of(node), term, epoch }
             }
-            LeaderChange::Lost(node) => Self::LeaderLost { node: place::of(node) },
+            LeaderChange::Lost(node) => Self::LeaderLost { node: node_id::of(node) },
             LeaderChange::HandedOver { from, to, silent_ns, moved } => {
-                Self::Failover { from: place::of(from), to: place::of(to), silent_ns, moved }
+                Self::Failover { from: node_id::of(from), to: node_id::of(to), silent_ns, moved }
             }
         }
     }

@@ -49,7 +49,7 @@ impl Fetch<'_> {
         let mut give_up_at = None;
         let mut furthest = 0;
         loop {
-            let failure = match self.attempt(cluster.door()).await {
+            let failure = match self.attempt(cluster.client()).await {
                 Ok(None) => return Ok(false),
                 Ok(Some(info)) => return self.inspect(info).await.map(|()| true),
                 Err(failure) if failure.code().kind() == ErrorKind::Refused => return Err(failure),

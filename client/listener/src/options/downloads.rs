@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use jam_proto::error_code::ErrorCode;
+use jam_proto::node_id;
 use jam_proto::people::secrets::RefreshToken;
 use tokio::time::timeout;
 
@@ -12,7 +13,6 @@ use super::Options;
 use crate::error::Failure;
 use crate::error::call_error::Reason;
 use crate::net::connection::ClusterConnection;
-use crate::net::node_id;
 use crate::offline::ledger::{Contact, Ledger};
 use crate::offline::sharing::share;
 use crate::offline::store::Store;
@@ -60,7 +60,7 @@ impl Options {
         let servers = cluster.addresses().iter().map(ToString::to_string).collect();
         let has_login = self.login.is_some();
         Ok(Contact {
-            node: cluster.door(),
+            node: cluster.client(),
             cluster: hex::encode(cluster.id()),
             user: self.user()?,
             servers,

@@ -10,6 +10,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use jam_link::Address;
 use jam_proto::error_code::ErrorCode;
+use jam_proto::node_id;
 use jam_proto::people::secrets::ADMIN_TOKEN_PREFIX;
 use jam_proto::wire::v1::ClusterStatusReply;
 use jam_world::World;
@@ -19,7 +20,6 @@ use crate::error::Failure;
 use crate::net::connection::addresses::{add_missing, parse_all};
 use crate::net::invite_link::InviteLink;
 use crate::net::login::{Login, Reach, Saved};
-use crate::net::node_id;
 use crate::{state_file, surroundings};
 
 /// A command may look up its login several times, and warns once.

@@ -99,7 +99,6 @@ pub fn changed(by: &str, change: Change, live: &Live, problem: &str) -> String {
         (Change::Skipped, _) => format!("{who} skipped {name}"),
         (Change::SenderGone, _) => format!("{name} has ended, because its sender is gone"),
         (Change::Failed, _) => format!("{name} can't be played: {}", text::clean(problem)),
-        _ => format!("{who} changed {name}"),
     }
 }
 

@@ -18,7 +18,7 @@ use jam_link::Backoff;
 use jam_media::Tags;
 use jam_proto::error_code::{ErrorCode, ErrorKind};
 use jam_proto::ids::TrackId;
-use jam_proto::place;
+use jam_proto::node_id;
 use jam_proto::wire::v1 as wire;
 use tokio::fs::File;
 use tokio::io::{AsyncReadExt, AsyncSeekExt};
@@ -189,7 +189,7 @@ pub async fn upload(
 }
 
 fn no_space(full: &BTreeSet<u64>, elsewhere: &str) -> Failure {
-    let nodes: Vec<String> = full.iter().map(|id| format!("node {}", place::of(*id))).collect();
+    let nodes: Vec<String> = full.iter().map(|id| format!("node {}", node_id::of(*id))).collect();
     let message = format!(
         "there is no space for the song on the disk of {}, and {elsewhere}; free some space (`jam cluster check` lists full disks), or keep fewer copies with `jam library budget`",
         nodes.join(", ")
@@ -280,11 +280,11 @@ impl Upload<'_> {
 
         // No time limit: the node checks the song before it answers. A node that is gone is noticed
         // by the connection's keep-alive.
-        let mut songs = cluster.door().songs();
+        let mut songs = cluster.client().songs();
         let sent = tokio::select! {
             biased;
             sent = songs.upload(request) => sent,
-            never = self.follow_check(cluster.door(), all_sent) => match never {},
+            never = self.follow_check(cluster.client(), all_sent) => match never {},
         };
 
         if sent.is_err()

@@ -37,7 +37,7 @@ fn room(events: &[Event]) -> Room {
         event(1, EventKind::Created { code: RoomCode::from_random(7), name: "Friday".into() });
     let mut room = Room::begin(&created).expect("a created event");
     for event in events {
-        room.fold(event).expect("in order");
+        room.apply(event).expect("in order");
     }
     room
 }

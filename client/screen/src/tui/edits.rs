@@ -424,11 +424,11 @@ fn apply(
     at: SharedTime,
 ) -> Result<Option<EventKind>, Rejection> {
     let at = at.max(room.last_effective());
-    let outcome = room.judge(&edit.command, by, edit.song.clone(), at)?;
+    let outcome = room.validate(&edit.command, by, edit.song.clone(), at)?;
     if let Some(kind) = outcome.clone() {
         let revision = Revision(room.revision().0 + 1);
         let event = Event { revision, stamp: at, effective_at: at, by: by.clone(), kind };
-        room.fold(&event).expect("the event carries the next revision");
+        room.apply(&event).expect("the event carries the next revision");
     }
     Ok(outcome)
 }

@@ -95,13 +95,13 @@ impl Scene {
         };
         let by = by.into();
         let at = SharedTime(Flicks::from_nanos(self.now_ns).0);
-        let outcome = self.room.judge(command, &by, song, at);
+        let outcome = self.room.validate(command, &by, song, at);
         let kind = outcome.expect("the room takes it").expect("it changes something");
 
         let entry = if let EventKind::Enqueued { entry, .. } = &kind { entry.id.0 } else { 0 };
         let revision = Revision(self.room.revision().0 + 1);
         let event = Event { revision, stamp: at, effective_at: at, by, kind };
-        self.room.fold(&event).expect("it is the next one");
+        self.room.apply(&event).expect("it is the next one");
         (event, SubmitReply { revision: revision.0, entry, ..SubmitReply::default() })
     }
 

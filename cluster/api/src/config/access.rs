@@ -9,7 +9,7 @@ use jam_people::Settings;
 
 use super::{ConfigError, TlsFiles, exposure};
 use crate::config::origins::{HostNames, WebOrigins};
-use crate::server::{Proxies, STRANGERS_MAX};
+use crate::server::{Proxies, UNAUTHENTICATED_MAX};
 
 /// Who may come in, as flags.
 #[derive(Clone, Debug, clap::Args)]
@@ -230,8 +230,8 @@ impl AccessFlags {
 }
 
 fn unauthenticated_limit(text: &str) -> Result<usize, String> {
-    let count = text.parse().ok().filter(|count| (1..=STRANGERS_MAX).contains(count));
-    count.ok_or_else(|| format!("'{text}' must be a number from 1 to {STRANGERS_MAX}"))
+    let count = text.parse().ok().filter(|count| (1..=UNAUTHENTICATED_MAX).contains(count));
+    count.ok_or_else(|| format!("'{text}' must be a number from 1 to {UNAUTHENTICATED_MAX}"))
 }
 
 fn read(what: &str, path: &Path) -> Result<String, ConfigError> {

@@ -63,7 +63,8 @@ impl Certificates {
     pub fn open(world: &World, config: &Config, trust: Option<Arc<Trust>>) -> anyhow::Result<Self> {
         let tls = &config.access.tls;
         let clients = tls.clients.as_ref().map(|pair| ClientPort::open(world, pair));
-        let rule = tls.nodes.clone().map(|flags| PeerRule { flags, node_id: config.place, trust });
+        let rule =
+            tls.nodes.clone().map(|flags| PeerRule { flags, node_id: config.node_id, trust });
         let nodes = rule.map(|rule| PeerPort::open(world, rule));
         Ok(Self { clients: clients.transpose()?, nodes: nodes.transpose()? })
     }
@@ -249,8 +250,8 @@ fn parse_peer_files(
         Some(_) => parse_at_any_date(&texts[0], &texts[1])?,
         None => Pair::parse(&texts[0], &texts[1], world.clock.wall())?,
     };
-    let name = NodeName::judge(&flags.cluster, &pair.contents.uris)?;
-    if name.place != *node_id {
+    let name = NodeName::validate(&flags.cluster, &pair.contents.uris)?;
+    if name.node_id != *node_id {
         return Err(anyhow!("the certificate is for {name}, and this node is --id {node_id}"));
     }
 

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use jam_link::Address;
 use jam_proto::level::FeatureLevel;
-use jam_proto::limits::PLACE_MAX;
+use jam_proto::limits::NODE_ID_MAX;
 
 use super::ConfigError;
 
@@ -33,9 +33,11 @@ impl FromStr for Peers {
                 .split_once('=')
                 .ok_or_else(|| format!("'{item}' must look like 1=127.0.0.1:7701"))?;
             let id = match id.trim().parse::<u64>() {
-                Ok(id) if (1..=PLACE_MAX).contains(&id) => id,
+                Ok(id) if (1..=NODE_ID_MAX).contains(&id) => id,
                 _ => {
-                    return Err(format!("'{id}' is not a valid node id: ids are 1 to {PLACE_MAX}"));
+                    return Err(format!(
+                        "'{id}' is not a valid node id: ids are 1 to {NODE_ID_MAX}"
+                    ));
                 }
             };
             if peers.insert(id, address(peer_address.trim())?).is_some() {

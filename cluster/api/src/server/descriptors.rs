@@ -2,12 +2,12 @@
 
 use jam_world::system::{open_files_limit, raise_open_files_limit, reserve_open_files};
 
-use super::slots::{NODES_MAX, STRANGERS_MAX};
+use super::slots::{NODES_MAX, UNAUTHENTICATED_MAX};
 
 /// An allowance for outgoing connections and files.
 const OUTGOING_AND_FILES: usize = 1024;
 /// The descriptors that are needed besides those of clients.
-const OVERHEAD: u64 = (STRANGERS_MAX + NODES_MAX + OUTGOING_AND_FILES) as u64;
+const OVERHEAD: u64 = (UNAUTHENTICATED_MAX + NODES_MAX + OUTGOING_AND_FILES) as u64;
 /// About twice the number of a port's connection slots. The kernel uses 8 bytes for each.
 const RESERVED: u64 = 16_384;
 

@@ -127,8 +127,8 @@ mod tests {
         let [busy, idle] = [(); 2].map(|()| register().expect("within the limit"));
         assert!(register().is_err(), "both may be about to send a request");
 
-        let _open = busy.enter(Who::Stranger, 1).expect("a request");
-        drop(idle.enter(Who::Stranger, 1).expect("a request"));
+        let _open = busy.enter(Who::Unauthenticated, 1).expect("a request");
+        drop(idle.enter(Who::Unauthenticated, 1).expect("a request"));
         let silent = register().expect("in place of the idle one");
         assert_eq!(idle.close_requested().await, CloseReason::MakesRoom);
         assert!(register().is_err());

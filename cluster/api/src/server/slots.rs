@@ -17,7 +17,7 @@ use super::proxies::Proxies;
 
 /// The maximum number of unauthenticated connections on a port. Each of them authenticates or is
 /// closed within seconds.
-pub const STRANGERS_MAX: usize = 1024;
+pub const UNAUTHENTICATED_MAX: usize = 1024;
 /// The maximum number of client connections, unless `--max-connections` overrides it.
 pub const CLIENTS_MAX: usize = 6912;
 /// The maximum number of connections from nodes. Each node has about six to every other one.
@@ -25,7 +25,7 @@ pub(super) const NODES_MAX: usize = 1024;
 /// An address with more unauthenticated connections than this is the first to lose one when all
 /// slots are taken. It is not a hard limit, because a browser loads the page over six connections,
 /// and a whole party may be behind one address.
-pub const STRANGERS_PER_ADDRESS: usize = 256;
+pub const UNAUTHENTICATED_PER_ADDRESS: usize = 256;
 /// How many of the oldest unauthenticated connections are examined for each new one, which bounds
 /// the cost of a flood.
 const CANDIDATES_MAX: usize = 128;
@@ -37,7 +37,7 @@ pub(super) const EVICTION_AGE_MIN: Duration = Duration::from_secs(1);
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Who {
     /// It has not authenticated yet.
-    Stranger,
+    Unauthenticated,
     /// It has met the requirements for clients.
     Client,
     /// It has presented a node's credentials.
@@ -130,7 +130,7 @@ impl<V> Slots<V> {
         let number = self.next_number;
         self.next_number += 1;
         self.unauthenticated.insert(number, Unauthenticated { prefix, accepted_at: now, visit });
-        Ok((Slot { number, who: Who::Stranger }, evicted))
+        Ok((Slot { number, who: Who::Unauthenticated }, evicted))
     }
 
     /// Moves an unauthenticated connection to the client address that a proxy has reported.
@@ -157,7 +157,9 @@ impl<V> Slots<V> {
     /// That pool is full.
     pub fn admit(&mut self, slot: &mut Slot, who: Who) -> Result<(), Full> {
         match (slot.who, who) {
-            (Who::Node, _) | (_, Who::Stranger) | (Who::Client, Who::Client) => return Ok(()),
+            (Who::Node, _) | (_, Who::Unauthenticated) | (Who::Client, Who::Client) => {
+                return Ok(());
+            }
             (_, Who::Client) if self.clients >= self.clients_max => return Err(Full),
             (_, Who::Node) if self.nodes >= NODES_MAX => return Err(Full),
             (_, Who::Client) => self.clients += 1,
@@ -177,7 +179,7 @@ impl<V> Slots<V> {
     fn remove_from_pool(&mut self, slot: &Slot) {
         match slot.who {
             // An evicted connection has already been removed.
-            Who::Stranger => {
+            Who::Unauthenticated => {
                 if let Some(entry) = self.unauthenticated.remove(&slot.number) {
                     self.uncount_address(entry.prefix);
                 }
@@ -208,7 +210,7 @@ impl<V> Slots<V> {
 
     /// Whether all slots for unauthenticated connections are taken.
     fn is_full(&self) -> bool {
-        self.unauthenticated.len() >= STRANGERS_MAX
+        self.unauthenticated.len() >= UNAUTHENTICATED_MAX
     }
 
     /// Returns the connection that a new one would evict, or `None` if a slot is free.
@@ -222,7 +224,8 @@ impl<V> Slots<V> {
     /// Yields the unauthenticated connections of the address that is furthest above its share, or
     /// all of them if no address is. The oldest come first.
     fn eviction_order(&self) -> impl Iterator<Item = (&u64, &Unauthenticated<V>)> {
-        let above_share = self.prefixes.iter().filter(|(_, count)| **count > STRANGERS_PER_ADDRESS);
+        let above_share =
+            self.prefixes.iter().filter(|(_, count)| **count > UNAUTHENTICATED_PER_ADDRESS);
         let crowded = above_share.max_by_key(|(_, count)| **count).map(|(prefix, _)| *prefix);
         self.unauthenticated
             .iter()
@@ -327,7 +330,7 @@ mod tests {
     async fn without_a_limit_one_address_may_take_all_unauthenticated_slots() {
         let mut slots = Slots::new(None, Proxies::default());
         let now = Instant::now();
-        for _ in 0..STRANGERS_MAX {
+        for _ in 0..UNAUTHENTICATED_MAX {
             assert!(slots.register(address("127.0.0.1"), (), now).is_ok());
         }
         assert_eq!(
@@ -342,7 +345,7 @@ mod tests {
         let now = Instant::now();
         let crowded = ip(1);
         slots.register(ip(0), 0, now).expect("a slot");
-        for number in 1..STRANGERS_MAX {
+        for number in 1..UNAUTHENTICATED_MAX {
             assert_eq!(slots.register(crowded, number, now).expect("a slot").1, None);
         }
 
@@ -357,7 +360,7 @@ mod tests {
         let now = Instant::now();
         let (mut client, _) = slots.register(ip(0), 0, now).expect("a slot");
         slots.admit(&mut client, Who::Client).expect("a slot");
-        let held: Vec<Slot> = (1..=STRANGERS_MAX)
+        let held: Vec<Slot> = (1..=UNAUTHENTICATED_MAX)
             .map(|number| slots.register(ip(number), number, now).expect("a slot").0)
             .collect();
 
@@ -373,7 +376,7 @@ mod tests {
 
         // The evicted connection closes later.
         slots.release(&held[0]);
-        assert_eq!(slots.unauthenticated.len(), STRANGERS_MAX);
+        assert_eq!(slots.unauthenticated.len(), UNAUTHENTICATED_MAX);
         slots.release(&held[1]);
         assert_eq!(slots.capacity_at(later), later);
     }

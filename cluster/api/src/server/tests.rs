@@ -238,7 +238,7 @@ async fn unauthenticated_connections_do_not_lock_out_clients() {
     assert!(is_served(&client).await);
 
     let mut unauthenticated = Vec::new();
-    for _ in 0..STRANGERS_MAX {
+    for _ in 0..UNAUTHENTICATED_MAX {
         unauthenticated.push(server.raw(PREFACE).await);
     }
 

@@ -138,7 +138,7 @@ impl Visit {
         let state = State {
             slot: None,
             accepted_at: now,
-            who: Who::Stranger,
+            who: Who::Unauthenticated,
             open_requests: 0,
             has_had_request: false,
             is_upgraded: false,
@@ -195,7 +195,7 @@ impl Visit {
 
         let wait = match state.who {
             Who::Node => Duration::ZERO,
-            Who::Stranger => state.requests.reserve(cost, now),
+            Who::Unauthenticated => state.requests.reserve(cost, now),
             Who::Client => {
                 state.frames.refill(FRAMES_PER_REQUEST, now);
                 state.requests.reserve(cost, now)
@@ -219,10 +219,10 @@ impl Visit {
             self.set_close_reason(state, CloseReason::Full);
             return Err(Full);
         };
-        let was_unauthenticated = state.who == Who::Stranger;
+        let was_unauthenticated = state.who == Who::Unauthenticated;
         state.who = admitted_as;
 
-        if was_unauthenticated && admitted_as != Who::Stranger {
+        if was_unauthenticated && admitted_as != Who::Unauthenticated {
             state.frames = Bucket::new(FRAMES_BURST, FRAME_EVERY, now);
             state.requests = Bucket::new(REQUESTS_BURST, REQUEST_EVERY, now);
             self.changed.notify_one();
@@ -248,7 +248,7 @@ impl Visit {
     /// Frees the slot and closes the connection, unless it has authenticated in the meantime.
     pub(super) fn evict(&self) {
         let state = &mut *self.state();
-        if let Some(slot) = state.slot.take_if(|slot| slot.who() == Who::Stranger) {
+        if let Some(slot) = state.slot.take_if(|slot| slot.who() == Who::Unauthenticated) {
             self.limiter.release(&slot);
             self.set_close_reason(state, CloseReason::MakesRoom);
         }
@@ -266,7 +266,7 @@ impl Visit {
             return;
         }
 
-        if state.who == Who::Stranger {
+        if state.who == Who::Unauthenticated {
             state.unauthenticated_bytes += bytes;
             if state.unauthenticated_bytes > UNAUTHENTICATED_BYTES_MAX {
                 self.set_close_reason(state, CloseReason::Bytes);
@@ -410,7 +410,7 @@ impl State {
         }
 
         let (at, reason) = match self.who {
-            Who::Stranger => (self.accepted_at + AUTHENTICATION_TIMEOUT, CloseReason::Late),
+            Who::Unauthenticated => (self.accepted_at + AUTHENTICATION_TIMEOUT, CloseReason::Late),
             Who::Client if self.open_requests == 0 => {
                 (self.last_active + IDLE_TIMEOUT, CloseReason::Idle)
             }

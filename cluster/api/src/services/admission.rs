@@ -187,7 +187,7 @@ impl Admission {
             && !path.ends_with("/Readdress");
         self.exceptions.refuses_removed
             && !is_raft_message
-            && people.group.read(|shard| is_outsider(shard, node.place))
+            && people.group.read(|shard| is_outsider(shard, node.node_id))
     }
 
     /// An open node trusts the programs on its machine, but not the clients of a proxy there.

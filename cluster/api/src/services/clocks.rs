@@ -23,6 +23,6 @@ impl Clocks for ClocksService {
         request: Request<ReadClockRequest>,
     ) -> Result<Response<ReadClockReply>, Status> {
         self.group.admit(request.metadata())?;
-        Ok(Response::new(self.clock.told()))
+        Ok(Response::new(self.clock.reported()))
     }
 }

@@ -12,7 +12,7 @@ use jam_engine::group::shard::Group;
 use jam_engine::net::peers::{classify, is_forwarded};
 use jam_engine::task::request;
 use jam_people::Requester;
-use jam_proto::place;
+use jam_proto::node_id;
 use jam_proto::shard::{Outcome, Shard};
 use jam_proto::wire::log::v1::ReplaceNode;
 use jam_proto::wire::log::v1::log_entry::Op;
@@ -99,7 +99,7 @@ impl Cluster for ClusterService {
     ) -> Result<Response<TransferReply>, Status> {
         let forwarded = is_forwarded(&request);
         let request = request.into_inner();
-        let to = Some(request.to).filter(|to| *to != 0);
+        let to = node_id::from_wire(request.to);
         if forwarded {
             let leader = self.transfer_here(to).await?;
             return Ok(Response::new(TransferReply { leader }));
@@ -132,7 +132,7 @@ impl Cluster for ClusterService {
         tracing::info!(
             request,
             to,
-            leader = place::of(leader),
+            leader = node_id::of(leader),
             "leadership was handed over for an operator"
         );
         Ok(Response::new(TransferReply { leader }))
@@ -151,7 +151,7 @@ impl Cluster for ClusterService {
         let latest = self.group.read(|shard| shard.replacement(node_id)?.raft_id());
         let Some(holder) = replace::holder(node_id, latest, &members) else {
             let known_ids: Vec<String> =
-                members.iter().map(|member| member.place.to_string()).collect();
+                members.iter().map(|member| member.node_id.to_string()).collect();
             let message =
                 format!("there is no node {node_id}; the nodes are {}", known_ids.join(", "));
             return Err(ApiError::NodeUnknown(message).into());
@@ -184,7 +184,8 @@ impl Cluster for ClusterService {
                     "a node id was assigned to a replacement node"
                 );
 
-                let role = if place::is_edge(replacement) { "serves as an edge" } else { "votes" };
+                let role =
+                    if node_id::is_edge(replacement) { "serves as an edge" } else { "votes" };
                 let state = format!(
                     "the cluster waits for a new node {node_id}: start jamd --id {node_id} with an \
                      empty data folder; it {role} once it has caught up"
@@ -236,14 +237,14 @@ impl Cluster for ClusterService {
             && !forwarded
             && let Ok(rebalanced) = self.rebalancer().rebalance_at_leader().await
         {
-            reply.get_mut().voters = rebalanced.voters.into_iter().map(place::of).collect();
+            reply.get_mut().voters = rebalanced.voters.into_iter().map(node_id::of).collect();
             reply.get_mut().voters.sort_unstable();
         }
         Ok(reply)
     }
 
     async fn drain(&self, request: Request<DrainRequest>) -> Result<Response<DrainReply>, Status> {
-        let is_here = is_forwarded(&request) || request.get_ref().node == self.group.place();
+        let is_here = is_forwarded(&request) || request.get_ref().node == self.group.node_id();
         let request = request.into_inner();
         let reply = if is_here {
             self.drain_here(request).await?

@@ -8,7 +8,7 @@ use futures_util::{Stream, StreamExt};
 use jam_engine::error::api_error::ApiError;
 use jam_engine::group::drain;
 use jam_engine::net::responses::{Message, attach, framed_all};
-use jam_engine::net::send_budget::{Line, Share};
+use jam_engine::net::send_budget::{SendBudget, Share};
 use jam_engine::task::request;
 use jam_people::Requester;
 use jam_proto::wire::v1::commands_server::Commands;
@@ -69,7 +69,7 @@ impl Commands for CommandsService {
 /// of that budget.
 fn within_budget(
     requests: Streaming<SubmitRequest>,
-    budget: Arc<Line>,
+    budget: Arc<SendBudget>,
 ) -> impl Stream<Item = Result<(SubmitRequest, Share), Status>> {
     requests.then(move |request| {
         let budget = budget.clone();

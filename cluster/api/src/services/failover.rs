@@ -130,7 +130,7 @@ impl FailoverService {
 
     fn is_host_machine(&self) -> bool {
         let group = &self.rebalancer.group;
-        group.read(Shard::host_machine) == Some(group.place())
+        group.read(Shard::host_machine) == Some(group.node_id())
     }
 
     /// Whether this is a personal machine other than the host's.

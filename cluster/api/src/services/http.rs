@@ -17,13 +17,13 @@ use jam_engine::group::drain::Intake;
 use jam_engine::group::leader_changes::LeaderChanges;
 use jam_engine::group::shard::Group;
 use jam_engine::metrics::{Metrics, Page};
-use jam_engine::net::send_budget::Lines;
+use jam_engine::net::send_budget::SendBudgets;
 use jam_engine::rooms::watch::WatchHub;
 use jam_engine::time::clock::NodeClock;
 use jam_engine::time::presence::Presence;
 use jam_people::Directory;
 use jam_proto::error_code::{ErrorCode, METADATA_KEY};
-use jam_proto::place;
+use jam_proto::node_id;
 use jam_songs::blobs::Blobs;
 use jam_songs::segments::{Receipt, Segments};
 use jam_world::LostLines;
@@ -63,7 +63,7 @@ pub struct Pages {
     /// fetched audio.
     pub receipt: Receipt,
     /// The send budgets of all connections.
-    pub lines: Arc<Lines>,
+    pub send_budgets: Arc<SendBudgets>,
     /// Whether the node accepts clients.
     pub intake: watch::Receiver<Intake>,
     /// The node's certificates, whose expiry is a metric.
@@ -144,7 +144,7 @@ fn write_raft_gauges(group: &Group, page: &mut Page) {
     gauge(
         "jam_leader",
         "Id of the leader that this node knows; 0: none.",
-        status.leader.map_or(0, place::of) as f64,
+        status.leader.map_or(0, node_id::of) as f64,
     );
     gauge("jam_leads", "1 while this node leads with a live lease.", flag(status.leads_with_lease));
     gauge(

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use bytes::{BufMut, Bytes, BytesMut};
 use jam_engine::net::responses::{Message, cut};
-use jam_engine::net::send_budget::Line;
+use jam_engine::net::send_budget::SendBudget;
 use jam_engine::rooms::expiry::Expiry;
 use jam_engine::task::cpu_share::delegated_to_thread;
 use jam_engine::task::on_runtime::in_own_task;
@@ -60,7 +60,7 @@ impl AnswerEncoder {
     /// such room.
     pub async fn with_room(
         &self,
-        budget: &Line,
+        budget: &SendBudget,
         find: impl Fn() -> Option<Arc<Room>>,
         field: u8,
         rest: Vec<u8>,

@@ -35,7 +35,7 @@ impl ClusterService {
         } else {
             peers_with(&members, node_id, &address)?
         };
-        if members.iter().any(|member| member.place == node_id && member.voter) {
+        if members.iter().any(|member| member.node_id == node_id && member.voter) {
             if self.group.read(|shard| shard.replacement(node_id)) == Some(Holder::Vacant) {
                 return Err(ApiError::Unavailable(format!(
                     "node {node_id} is still being removed"
@@ -46,9 +46,9 @@ impl ClusterService {
             )));
         }
 
-        let op = Op::AddNode(AddNode { place: node_id, is_edge });
+        let op = Op::AddNode(AddNode { node_id, is_edge });
         match self.group.propose(op, TIMEOUT).await? {
-            Outcome::Node(id) if jam_proto::place::is_edge(id) != is_edge => {
+            Outcome::Node(id) if jam_proto::node_id::is_edge(id) != is_edge => {
                 let role = if is_edge { "a voter" } else { "an edge" };
                 Err(ApiError::bad_request(format!(
                     "node {node_id} was added as {role}, and a node never changes its role; run `jam cluster remove {node_id}` first"
@@ -74,7 +74,8 @@ impl ClusterService {
 
         // During a replacement two members have this node id. The newer one has the higher Raft id.
         let members = self.group.status().members.into_iter();
-        let latest = members.filter(|member| member.place == node_id).map(|member| member.id).max();
+        let latest =
+            members.filter(|member| member.node_id == node_id).map(|member| member.id).max();
         let raft_id = latest.ok_or_else(|| no_such_node(node_id))?;
 
         let client_address = self.group.move_member(raft_id, &address).await?;
@@ -92,7 +93,7 @@ impl ClusterService {
         let members = self.group.status().members;
         let first = members
             .iter()
-            .find(|member| member.place == node_id)
+            .find(|member| member.node_id == node_id)
             .map(|member| Holder::Node(member.id));
         let Some(holder) = self.group.read(|shard| shard.replacement(node_id)).or(first) else {
             return Err(no_such_node(node_id));
@@ -119,7 +120,7 @@ impl ClusterService {
         let mut lost = Vec::new();
         if let Holder::Node(holder) = holder {
             // An edge holds no vote and no counted copy of a song.
-            let staying = if jam_proto::place::is_edge(holder) {
+            let staying = if jam_proto::node_id::is_edge(holder) {
                 Vec::new()
             } else {
                 self.check_removal(request, &members).await?
@@ -128,13 +129,13 @@ impl ClusterService {
             lost = self.titles(&lacked_by_all(&staying));
 
             // A leader does not remove itself. The request is retried at its successor.
-            if self.group.place() == node_id {
+            if self.group.node_id() == node_id {
                 self.group.hand_over().await;
                 return Err(ApiError::NotLeader);
             }
 
             let staying = staying.iter().map(|report| report.id).collect();
-            let op = Op::RemoveNode(RemoveNode { place: node_id, holder, staying });
+            let op = Op::RemoveNode(RemoveNode { node_id, holder, staying });
             let outcome = self.group.propose(op, TIMEOUT).await?;
             if outcome != Outcome::Vacant {
                 return Err(ApiError::Unavailable("the members changed meanwhile".to_owned()));
@@ -145,8 +146,8 @@ impl ClusterService {
         // The removal is committed and will happen, so no error may say that it won't.
         self.group.finish_removals().await.map_err(|_| ApiError::Unknown)?;
         let voters = self.group.status().members.into_iter();
-        let voters = voters.filter(|member| member.voter && member.place != node_id);
-        Ok(RemoveReply { voters: voters.map(|member| member.place).collect(), lacking, lost })
+        let voters = voters.filter(|member| member.voter && member.node_id != node_id);
+        Ok(RemoveReply { voters: voters.map(|member| member.node_id).collect(), lacking, lost })
     }
 
     /// Checks that this node leads and has applied all that was acknowledged.
@@ -167,13 +168,13 @@ impl ClusterService {
         let is_vacant =
             |node_id| self.group.read(|shard| shard.replacement(node_id) == Some(Holder::Vacant));
         let stays = |member: &&Member| {
-            member.voter && member.place != request.node && !is_vacant(member.place)
+            member.voter && member.node_id != request.node && !is_vacant(member.node_id)
         };
         let voters: Vec<&Member> = members.iter().filter(stays).collect();
 
         let mut reports = self.inspect_all().await.reports;
         let is_leaving =
-            |id| members.iter().any(|member| member.id == id && member.place == request.node);
+            |id| members.iter().any(|member| member.id == id && member.node_id == request.node);
         let is_running = reports.iter().any(|report| is_leaving(report.id));
         reports.retain(|report| voters.iter().any(|voter| voter.id == report.id));
         // A voter that can't write its log would not help to commit.
@@ -240,7 +241,7 @@ fn check_address(address: &str) -> Result<(), ApiError> {
 fn peers_with(members: &[Member], node_id: u64, address: &str) -> Result<String, ApiError> {
     check_address(address)?;
     let mut peers: BTreeMap<u64, &str> =
-        members.iter().map(|member| (member.place, &*member.addresses.peers)).collect();
+        members.iter().map(|member| (member.node_id, &*member.addresses.peers)).collect();
     if let Some((other, _)) =
         peers.iter().find(|(other, taken)| **other != node_id && **taken == address)
     {
@@ -250,7 +251,7 @@ fn peers_with(members: &[Member], node_id: u64, address: &str) -> Result<String,
     }
 
     peers.retain(|other, _| {
-        members.iter().any(|member| member.place == *other && !member.is_edge())
+        members.iter().any(|member| member.node_id == *other && !member.is_edge())
     });
     peers.insert(node_id, address);
     let peers: Vec<String> = peers.iter().map(|(id, address)| format!("{id}={address}")).collect();
@@ -290,7 +291,7 @@ fn check_remaining(
         let other = voters
             .iter()
             .find(|voter| voter.id == report.id)
-            .map_or(report.id, |voter| voter.place);
+            .map_or(report.id, |voter| voter.node_id);
         // A voter that lags does not know yet which songs it needs.
         if report.applied < committed {
             return Err(ApiError::Unavailable(format!("node {other} is behind; try again")));
@@ -335,7 +336,7 @@ mod tests {
     fn code(voters: u64, answers: &[(u64, u64)], force: bool) -> String {
         let member = |id| {
             let addresses = Addresses::default();
-            Member { id, place: id, addresses, voter: true, matched: None, alive: None }
+            Member { id, node_id: id, addresses, voter: true, matched: None, alive: None }
         };
         let voters: Vec<Member> = (1..=voters).map(member).collect();
         let report = |(id, &(applied, songs_missing))| NodeReport {

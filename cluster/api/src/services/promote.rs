@@ -33,7 +33,7 @@ impl ClusterService {
         let holder = self.group.read(|shard| shard.replacement(node_id));
         let raft_id = holder.map_or(Some(node_id), Holder::raft_id);
         let raft_id = raft_id.ok_or_else(|| no_such_node(node_id))?;
-        if jam_proto::place::is_edge(raft_id) {
+        if jam_proto::node_id::is_edge(raft_id) {
             return Err(ApiError::bad_request(format!(
                 "node {node_id} is an edge, and never votes; remove it, and join it again with an empty data folder and without --edge"
             )));
@@ -64,7 +64,7 @@ impl ClusterService {
         };
 
         let voters =
-            promoted.members.iter().filter(|member| member.voter).map(|member| member.place);
+            promoted.members.iter().filter(|member| member.voter).map(|member| member.node_id);
         Ok(PromoteReply { voters: Vec::from_iter(BTreeSet::from_iter(voters)) })
     }
 }

@@ -15,7 +15,7 @@ use jam_engine::error::api_error::ApiError;
 use jam_engine::group::forward::{Leader, LeaderEndpoint, RequestKind};
 use jam_engine::net::peers::classify;
 use jam_engine::net::responses::Message;
-use jam_engine::net::send_budget::Line;
+use jam_engine::net::send_budget::SendBudget;
 use jam_engine::task::single_flight::SingleFlight;
 use jam_engine::time::presence::LISTED_MAX;
 use jam_people::Requester;
@@ -174,7 +174,7 @@ impl RoomsService {
     pub(super) async fn status_message(
         &self,
         who: &Requester,
-        budget: &Line,
+        budget: &SendBudget,
         code: &RoomCode,
         partial: RoomStatusReply,
     ) -> Result<Message, ApiError> {
@@ -197,7 +197,7 @@ impl RoomsService {
     }
 
     /// The current room list for a caller without a login, from the leader.
-    pub(super) async fn list(&self, budget: &Line) -> Result<Message, ApiError> {
+    pub(super) async fn list(&self, budget: &SendBudget) -> Result<Message, ApiError> {
         let deadline = Instant::now() + READ_TIMEOUT;
         let source = budget.source(LIST_BYTES).await;
 
@@ -213,7 +213,7 @@ impl RoomsService {
     }
 
     /// The current room list for a node that has forwarded the request to this one.
-    pub(super) async fn list_for_node(&self, budget: &Line) -> Result<Message, ApiError> {
+    pub(super) async fn list_for_node(&self, budget: &SendBudget) -> Result<Message, ApiError> {
         let source = budget.source(LIST_BYTES).await;
         let list = self.list_here().await?;
         Ok(Message::encoded(list, source))
@@ -244,7 +244,7 @@ impl RoomsService {
     /// The rooms of a person, from this node's own state.
     pub(super) async fn stale_list(
         &self,
-        budget: &Line,
+        budget: &SendBudget,
         person: Option<PersonId>,
     ) -> Result<Message, ApiError> {
         let source = budget.source(LIST_BYTES).await;
@@ -263,7 +263,7 @@ impl RoomsService {
     /// is made here, and the leader is asked only for the numbers of listeners.
     pub(super) async fn list_of(
         &self,
-        budget: &Line,
+        budget: &SendBudget,
         person: PersonId,
     ) -> Result<Message, ApiError> {
         self.forwarder.catch_up(READ_TIMEOUT).await?;

@@ -11,7 +11,7 @@ use http::request::Parts;
 use http::{Method, StatusCode, header};
 use jam_engine::error::api_error::ApiError;
 use jam_engine::net::prefix::RemoteAddress;
-use jam_engine::net::send_budget::Lines;
+use jam_engine::net::send_budget::SendBudgets;
 use jam_features::changes::{Changes, viewer};
 use jam_features::library::sources::{Sound, Sources};
 use jam_people::Requester;
@@ -37,7 +37,7 @@ const FILE_NAME_CHARS_MAX: usize = 60;
 pub struct RelayService {
     pub changes: Changes,
     pub sources: Arc<Sources>,
-    pub lines: Arc<Lines>,
+    pub send_budgets: Arc<SendBudgets>,
 }
 
 /// The form in which a client wants a song. The default is the original.
@@ -136,7 +136,7 @@ impl RelayService {
             Body::empty()
         } else {
             let who = who.clone();
-            let budget = self.lines.of(RemoteAddress::of(&request.extensions));
+            let budget = self.send_budgets.of(RemoteAddress::of(&request.extensions));
             // A logout ends the stream at its next chunk.
             let chunks = sound.read(range).map(move |chunk| who.expect_logged_in().and(chunk));
             Body::from_stream(budget.sound(CHUNK_BYTES_MAX, chunks))

@@ -3,16 +3,16 @@
 
 use jam_engine::error::api_error::ApiError;
 use jam_engine::group::shard::Member;
-use jam_proto::limits::PLACE_MAX;
+use jam_proto::limits::NODE_ID_MAX;
 
 /// Refuses a number that is not a node id. The higher numbers are the Raft ids of replacements,
 /// each of which is used once.
 pub fn check_node_id(node_id: u64) -> Result<(), ApiError> {
-    if (1..=PLACE_MAX).contains(&node_id) {
+    if (1..=NODE_ID_MAX).contains(&node_id) {
         return Ok(());
     }
     Err(ApiError::bad_request(format!(
-        "{node_id} is not a valid node id: ids are 1 to {PLACE_MAX}, the --id of each jamd; `jam cluster members` lists them"
+        "{node_id} is not a valid node id: ids are 1 to {NODE_ID_MAX}, the --id of each jamd; `jam cluster members` lists them"
     )))
 }
 
@@ -30,7 +30,7 @@ pub fn no_such_node(node_id: u64) -> ApiError {
 /// Raft id that is already waiting.
 pub fn holder(node_id: u64, latest: Option<u64>, members: &[Member]) -> Option<&Member> {
     let started = members.iter().find(|member| latest == Some(member.id));
-    started.or_else(|| members.iter().find(|member| member.place == node_id))
+    started.or_else(|| members.iter().find(|member| member.node_id == node_id))
 }
 
 #[cfg(test)]
@@ -40,7 +40,7 @@ mod tests {
 
     fn member(id: u64, node_id: u64, voter: bool) -> Member {
         let addresses = Addresses::one(format!("127.0.0.1:{id}"));
-        Member { id, place: node_id, addresses, voter, matched: None, alive: None }
+        Member { id, node_id, addresses, voter, matched: None, alive: None }
     }
 
     fn holder_id(latest: Option<u64>, members: &[Member]) -> Option<u64> {

@@ -10,7 +10,7 @@ use jam_engine::group::forward::Forwarder;
 use jam_engine::group::shard::Group;
 use jam_engine::net::peers::is_forwarded;
 use jam_engine::net::responses::attach;
-use jam_engine::net::send_budget::{Line, Lines};
+use jam_engine::net::send_budget::{SendBudget, SendBudgets};
 use jam_engine::rooms::expiry::Expiry;
 use jam_engine::rooms::here::ListenerFeeds;
 use jam_engine::rooms::rates::CommandRateLimiter;
@@ -59,7 +59,7 @@ const ENTRIES_PER_COMMAND: usize = 16;
 #[derive(Clone)]
 pub struct RoomsService {
     /// The send budgets of all connections.
-    pub lines: Arc<Lines>,
+    pub send_budgets: Arc<SendBudgets>,
     /// Prepares large responses.
     pub encoder: AnswerEncoder,
     /// The queries that concurrent callers share.
@@ -369,8 +369,8 @@ impl RoomsService {
     }
 
     /// The send budget of a request's connection.
-    pub(super) fn budget_of<T>(&self, request: &Request<T>) -> Arc<Line> {
-        self.lines.of(RemoteAddress::of(request.extensions()))
+    pub(super) fn budget_of<T>(&self, request: &Request<T>) -> Arc<SendBudget> {
+        self.send_budgets.of(RemoteAddress::of(request.extensions()))
     }
 
     /// Subscribes to a room's events. A room that is not known here may have been created a moment

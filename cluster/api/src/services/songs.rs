@@ -7,7 +7,7 @@ use bytes::Bytes;
 use futures_util::stream::{self, Empty};
 use futures_util::{Stream, StreamExt, TryStreamExt};
 use jam_engine::net::responses::{attach_pieces, framed};
-use jam_engine::net::send_budget::Lines;
+use jam_engine::net::send_budget::SendBudgets;
 use jam_files::names::{
     ALBUM_METADATA, ARTIST_METADATA, AS_OWN_METADATA, COVER_METADATA, TITLE_METADATA,
 };
@@ -30,14 +30,14 @@ use super::possession::{Proofs, Upload};
 use crate::server::RemoteAddress;
 
 /// Makes the service, with its size limit. Its responses are charged to the send `budgets`.
-pub fn service(blobs: Arc<Blobs>, budgets: Arc<Lines>) -> SongsServer<impl Songs> {
+pub fn service(blobs: Arc<Blobs>, budgets: Arc<SendBudgets>) -> SongsServer<impl Songs> {
     SongsServer::new(Service { blobs, budgets, proofs: Proofs::default() })
         .max_decoding_message_size(CHUNK_BYTES_MAX + REQUEST_BYTES_MAX)
 }
 
 struct Service {
     blobs: Arc<Blobs>,
-    budgets: Arc<Lines>,
+    budgets: Arc<SendBudgets>,
     proofs: Proofs,
 }
 
@@ -138,7 +138,7 @@ impl Songs for Service {
     /// A client has received corrupt bytes of a song, so it doubts the copy. That is checked again.
     async fn doubt(&self, request: Request<DoubtRequest>) -> Result<Response<DoubtReply>, Status> {
         let hash = ContentHash::from_wire(&request.get_ref().id).map_err(SongError::from)?;
-        self.blobs.doubt(&hash);
+        self.blobs.report_corrupt(&hash);
         Ok(Response::new(DoubtReply {}))
     }
 }

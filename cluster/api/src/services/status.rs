@@ -6,7 +6,7 @@ use futures_util::future::join_all;
 use jam_engine::group::forward::Asked;
 use jam_engine::group::shard::Member;
 use jam_engine::group::split;
-use jam_proto::place;
+use jam_proto::node_id;
 use jam_proto::wire::v1::{ClusterStatusReply, NodeStatus};
 
 use super::NO_LEADER;
@@ -58,7 +58,7 @@ impl ClusterService {
                 role: role(member, leader).to_owned(),
                 applied,
                 alive: is_own || (member.is_edge() && member.alive == Some(true)),
-                place: member.place,
+                node_id: member.node_id,
                 is_drained: is_own && (*self.group.drained().borrow() || self.group.is_outdated()),
             }
         });
@@ -140,7 +140,7 @@ fn merge(
 
 /// Updates `nodes` with what the member `answered_by` has reported of itself and of the edges.
 fn merge_nodes(nodes: &mut [NodeStatus], answered_by: u64, reported: &[NodeStatus]) {
-    for edge in reported.iter().filter(|node| node.alive && place::is_edge(node.id)) {
+    for edge in reported.iter().filter(|node| node.alive && node_id::is_edge(node.id)) {
         if let Some(node) = nodes.iter_mut().find(|node| node.id == edge.id && !node.alive) {
             node.alive = true;
             node.applied = edge.applied;
@@ -171,7 +171,7 @@ mod tests {
     fn member(id: u64) -> Member {
         Member {
             id,
-            place: id,
+            node_id: id,
             addresses: Addresses::one(format!("127.0.0.1:{id}")),
             voter: true,
             matched: None,

@@ -2,7 +2,7 @@
 
 use jam_engine::error::api_error::ApiError;
 use jam_engine::group::forward::Asked;
-use jam_engine::group::shard::{Heir, TransferError};
+use jam_engine::group::shard::{TransferError, TransferTarget};
 use jam_engine::net::peers::classify;
 use jam_proto::error_code::never_sent;
 use jam_proto::wire::v1::cluster_client::ClusterClient;
@@ -21,7 +21,7 @@ impl ClusterService {
         if status.leader != Some(status.id) {
             return Err(ApiError::NotLeader);
         }
-        if to == Some(status.id) || to == Some(self.group.place()) {
+        if to == Some(status.id) || to == Some(self.group.node_id()) {
             return Ok(status.id);
         }
 
@@ -34,27 +34,29 @@ impl ClusterService {
             )));
         }
 
-        let mut heirs = self.group.heirs().await;
-        heirs.retain(|Heir { member, .. }| {
-            to.is_none_or(|to| to == member.id || to == member.place)
+        let mut transfer_targets = self.group.transfer_targets().await;
+        transfer_targets.retain(|TransferTarget { member, .. }| {
+            to.is_none_or(|to| to == member.id || to == member.node_id)
         });
-        for heir in heirs.iter().filter(|heir| !heir.is_drained) {
-            match self.group.transfer(heir.member.id, TRANSFER_TIMEOUT).await {
+        for target in transfer_targets.iter().filter(|target| !target.is_drained) {
+            match self.group.transfer(target.member.id, TRANSFER_TIMEOUT).await {
                 Ok(leader) => return Ok(leader),
                 // The next candidate is tried.
                 Err(TransferError::Silent(_)) => {}
                 Err(TransferError::Failed(error)) => return Err(error.into()),
             }
         }
-        Err(no_heir(self.group.place(), to, &heirs))
+        Err(no_target(self.group.node_id(), to, &transfer_targets))
     }
 
     /// Forwards the request to the node that is to be drained.
     pub(super) async fn drain_there(&self, request: DrainRequest) -> Result<DrainReply, ApiError> {
         let node_id = request.node;
         let members = self.group.status().members;
-        let member =
-            members.iter().filter(|member| member.place == node_id).max_by_key(|member| member.id);
+        let member = members
+            .iter()
+            .filter(|member| member.node_id == node_id)
+            .max_by_key(|member| member.id);
         let member = member.ok_or_else(|| no_such_node(node_id))?;
 
         let silent = || {
@@ -77,7 +79,7 @@ impl ClusterService {
     /// Drains this node, or undoes that. A leader is drained only if another node takes over.
     pub(super) async fn drain_here(&self, request: DrainRequest) -> Result<DrainReply, ApiError> {
         let DrainRequest { node, undo } = request;
-        if node != self.group.place() {
+        if node != self.group.node_id() {
             return Err(no_such_node(node));
         }
 
@@ -96,23 +98,23 @@ impl ClusterService {
 
         let status = self.group.status();
         let leader = status.members.iter().find(|member| Some(member.id) == status.leader);
-        Ok(DrainReply { leader: leader.map_or(NO_LEADER, |leader| leader.place) })
+        Ok(DrainReply { leader: leader.map_or(NO_LEADER, |leader| leader.node_id) })
     }
 }
 
-/// Explains why the leader with the node id `own` still leads, after none of the `heirs`, the
+/// Explains why the leader with the node id `own` still leads, after none of the `transfer_targets`, the
 /// candidates that `to` names, has taken over.
-fn no_heir(own: u64, to: Option<u64>, heirs: &[Heir]) -> ApiError {
-    match (to, heirs.iter().find(|heir| heir.is_drained)) {
-        (None, _) if heirs.is_empty() => {
+fn no_target(own: u64, to: Option<u64>, transfer_targets: &[TransferTarget]) -> ApiError {
+    match (to, transfer_targets.iter().find(|target| target.is_drained)) {
+        (None, _) if transfer_targets.is_empty() => {
             ApiError::NodeUnknown("there is no other voter to lead".to_owned())
         }
-        (Some(to), _) if heirs.is_empty() => ApiError::NodeUnknown(format!(
+        (Some(to), _) if transfer_targets.is_empty() => ApiError::NodeUnknown(format!(
             "node {to} is not a voter of this cluster; `jam cluster members` lists them"
         )),
-        (_, Some(Heir { member, .. })) => ApiError::NodeNotReady(format!(
+        (_, Some(TransferTarget { member, .. })) => ApiError::NodeNotReady(format!(
             "node {0} is drained, so node {own} remains the leader; run `jam cluster drain {0} --undo` first",
-            member.place
+            member.node_id
         )),
         (None, None) => ApiError::NodeSilent(format!(
             "no other voter answers, so node {own} remains the leader; start one of them first"

@@ -15,7 +15,7 @@ use jam_engine::error::api_error::ApiError;
 use jam_engine::group::drain::{self, Intake};
 use jam_engine::group::shard::Group;
 use jam_engine::net::responses::{Message, framed};
-use jam_engine::net::send_budget::Line;
+use jam_engine::net::send_budget::SendBudget;
 use jam_engine::rooms::watch::{Batch, Next, Subscription};
 use jam_engine::time::clock::NodeClock;
 use jam_people::Requester;
@@ -44,7 +44,7 @@ pub struct Watcher {
     /// Encodes the snapshots.
     pub encoder: AnswerEncoder,
     /// The send budget of the client's connection.
-    pub budget: Arc<Line>,
+    pub budget: Arc<SendBudget>,
     /// Provides the timestamps of progress messages.
     pub clock: Arc<NodeClock>,
     /// The room.

@@ -1,4 +1,4 @@
-//! The identity of a data folder: its `--id` (called `place` in the code), its random incarnation,
+//! The identity of a data folder: its `--id`, its random incarnation,
 //! its cluster and its Raft id.
 //!
 //! A node that restarts with an empty folder must never be mistaken for the one that voted and
@@ -88,7 +88,8 @@ pub enum Stage {
 pub struct Identity {
     pub(crate) format: u32,
     /// The `--id` of the node that owns the folder.
-    pub place: u64,
+    #[serde(rename = "place")]
+    pub node_id: u64,
     /// The random id that distinguishes this folder from all others.
     pub incarnation: Id,
     /// The stage of its life cycle.
@@ -108,9 +109,16 @@ struct Format {
 
 impl Identity {
     /// Returns the identity of a new, empty folder.
-    pub fn fresh(place: u64) -> Self {
+    pub fn fresh(node_id: u64) -> Self {
         let incarnation = Id::random();
-        Self { format: FORMAT, place, incarnation, stage: Stage::Empty, cluster: None, node: None }
+        Self {
+            format: FORMAT,
+            node_id,
+            incarnation,
+            stage: Stage::Empty,
+            cluster: None,
+            node: None,
+        }
     }
 }
 
@@ -126,7 +134,7 @@ pub enum FolderError {
     #[error(
         "the data folder {folder} belongs to node {theirs}; start jamd with --id {theirs}, or give node {ours} its own"
     )]
-    OtherPlace {
+    OtherNodeId {
         /// The folder.
         folder: PathBuf,
         /// The `--id` that the folder belongs to.
@@ -137,13 +145,13 @@ pub enum FolderError {
     /// The folder holds a log, but its identity file is missing or unreadable.
     #[error(
         "the data folder {folder} holds a log, but {FILE} is {why}: the disk has lost data. Move the folder away, run \
-         `jam --servers … cluster replace {place}` against the other nodes, and start jamd again with an empty folder"
+         `jam --servers … cluster replace {node_id}` against the other nodes, and start jamd again with an empty folder"
     )]
     Lost {
         /// The folder.
         folder: PathBuf,
         /// The `--id` of this node.
-        place: u64,
+        node_id: u64,
         /// What is wrong.
         why: String,
     },
@@ -169,8 +177,8 @@ pub enum FolderError {
 }
 
 /// Reads the `--id` of the node that owns a data folder, without changing anything. Blocks.
-pub fn place_of(disk: &dyn Disk, folder: &Path) -> io::Result<u64> {
-    Ok(serde_json::from_slice::<Identity>(&disk.read(&folder.join(FILE))?)?.place)
+pub fn node_id_of(disk: &dyn Disk, folder: &Path) -> io::Result<u64> {
+    Ok(serde_json::from_slice::<Identity>(&disk.read(&folder.join(FILE))?)?.node_id)
 }
 
 /// An open data folder, which this process has locked exclusively.
@@ -183,14 +191,14 @@ pub struct Folder {
 }
 
 impl Folder {
-    /// Opens or creates the data folder of the node whose `--id` is `place`. Blocks.
-    pub fn open(world: &World, path: &Path, place: u64) -> Result<Self, FolderError> {
+    /// Opens or creates the data folder of the node whose `--id` is `node_id`. Blocks.
+    pub fn open(world: &World, path: &Path, node_id: u64) -> Result<Self, FolderError> {
         let disk = world.disk.as_ref();
         let io = |source| FolderError::Io { folder: path.to_owned(), source };
         make_lasting_folder(disk, path).map_err(io)?;
         let lock = disk.lock(&path.join(LOCK)).map_err(io)?;
         let lock = lock.ok_or_else(|| FolderError::InUse(path.to_owned()))?;
-        let lost = |why: String| FolderError::Lost { folder: path.to_owned(), place, why };
+        let lost = |why: String| FolderError::Lost { folder: path.to_owned(), node_id, why };
         let identity = match disk.read(&path.join(FILE)) {
             Ok(bytes) => {
                 let unreadable = |error| lost(format!("unreadable ({error})"));
@@ -206,17 +214,17 @@ impl Folder {
                 if exists(disk, &path.join(RAFT)).map_err(io)? {
                     return Err(lost("missing".to_owned()));
                 }
-                let fresh = Identity::fresh(place);
+                let fresh = Identity::fresh(node_id);
                 save(disk, path, &fresh).map_err(io)?;
                 fresh
             }
             Err(error) => return Err(io(error)),
         };
-        if identity.place != place {
-            return Err(FolderError::OtherPlace {
+        if identity.node_id != node_id {
+            return Err(FolderError::OtherNodeId {
                 folder: path.to_owned(),
-                theirs: identity.place,
-                ours: place,
+                theirs: identity.node_id,
+                ours: node_id,
             });
         }
         // An earlier start may have written the identity file and failed to sync its directory
@@ -337,7 +345,7 @@ mod tests {
         assert_eq!(stepped.incarnation, fresh.incarnation);
         assert!(matches!(
             Folder::open(&World::real(), &path, 2),
-            Err(FolderError::OtherPlace { theirs: 1, .. })
+            Err(FolderError::OtherNodeId { theirs: 1, .. })
         ));
         Ok(())
     }

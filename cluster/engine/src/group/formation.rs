@@ -83,22 +83,22 @@ pub enum StartError {
     Store(#[from] StoreError),
     /// The data folder is empty, but this node is a member of an existing cluster.
     #[error(
-        "the cluster exists and node {place} is a member of it, but the data folder is empty: its disk was lost. Run \
-         `jam --servers {servers} cluster replace {place}`, then start this again"
+        "the cluster exists and node {node_id} is a member of it, but the data folder is empty: its disk was lost. Run \
+         `jam --servers {servers} cluster replace {node_id}`, then start this again"
     )]
     Replaced {
         /// The `--id` of this node.
-        place: u64,
+        node_id: u64,
         /// The addresses of the other nodes, separated by commas.
         servers: String,
     },
     /// The cluster exists and has no member with this node id.
     #[error(
-        "the cluster exists and has no node {place}; check --id and --peers, or run `jam cluster add {place}` first"
+        "the cluster exists and has no node {node_id}; check --id and --peers, or run `jam cluster add {node_id}` first"
     )]
     NotInCluster {
         /// The `--id` of this node.
-        place: u64,
+        node_id: u64,
     },
     /// This node was replaced or removed, or another process runs as this node.
     #[error(transparent)]
@@ -136,13 +136,16 @@ pub struct Local {
 impl Local {
     /// Opens the data folder. Blocks briefly.
     pub fn open(world: &World, config: GroupConfig) -> Result<Self, StartError> {
-        if !config.peers.contains_key(&config.place) {
-            return Err(StartError::Usage(format!("--peers does not name node {}", config.place)));
+        if !config.peers.contains_key(&config.node_id) {
+            return Err(StartError::Usage(format!(
+                "--peers does not name node {}",
+                config.node_id
+            )));
         }
 
         let links = RaftChannels::new(world, config.credential.clone());
         let has_seed = restore::has_seed(world, &config)?;
-        let folder = Arc::new(Folder::open(world, &config.data, config.place)?);
+        let folder = Arc::new(Folder::open(world, &config.data, config.node_id)?);
         let running = Arc::default();
         let unique = Arc::new(Unique::begin());
         let world = world.clone();
@@ -166,14 +169,14 @@ impl Local {
 
     /// Whether this node founds the cluster, if there is none yet.
     pub fn may_found(&self) -> bool {
-        let is_first = self.config.peers.keys().next() == Some(&self.config.place);
+        let is_first = self.config.peers.keys().next() == Some(&self.config.node_id);
         is_first && self.folder.identity().stage != Stage::Member
     }
 
     /// Returns the gRPC service for peers. Serve it before awaiting `start`, because the peers
     /// query this node during formation.
     pub fn peer_service(&self) -> PeerServer<PeerService> {
-        let founder = self.config.peers.keys().next().copied().unwrap_or(self.config.place);
+        let founder = self.config.peers.keys().next().copied().unwrap_or(self.config.node_id);
         let running = self.running.clone();
         let unique = self.unique.clone();
         let addresses = self.config.addresses.clone();
@@ -197,7 +200,7 @@ impl Local {
         }
 
         let own = self.folder.identity();
-        self.check_role(own.node.unwrap_or(own.place))?;
+        self.check_role(own.node.unwrap_or(own.node_id))?;
         let asker = self.asker(&own);
         asker.ask_first().await?;
 
@@ -224,7 +227,7 @@ impl Local {
         tokio::spawn(asker.keep_asking(Arc::downgrade(&handle)));
         moved::follow(self, &own, &handle);
 
-        if own.node != Some(own.place) {
+        if own.node != Some(own.node_id) {
             let config = self.config.clone();
             let links = self.links.clone();
             let group = group.clone();
@@ -254,7 +257,7 @@ impl Local {
                 rewrite(world, raft).await?;
             }
             let incoming = self.incoming_snapshots().await?;
-            let store = Store::open(world, raft, own.place, timing.journal_bytes).await?;
+            let store = Store::open(world, raft, own.node_id, timing.journal_bytes).await?;
             Ok::<_, StoreError>((store, incoming))
         };
         let (store, incoming) =
@@ -266,10 +269,10 @@ impl Local {
         let is_new = store.is_pristine();
         if own.stage == Stage::Member && is_new {
             let why = "its log has disappeared".to_owned();
-            return Err(StoreError::Untrusted { place: own.place, why }.into());
+            return Err(StoreError::Untrusted { node_id: own.node_id, why }.into());
         }
 
-        observer.joined(own.node.unwrap_or(own.place));
+        observer.joined(own.node.unwrap_or(own.node_id));
         let links = self.links.clone();
         let started =
             Handle::start(own.clone(), store.clone(), links, timing, levels, observer, incoming)
@@ -332,7 +335,7 @@ impl Local {
             for answer in answers.values().flatten() {
                 let is_member = answer.stage() == WireStage::Member;
                 cluster_exists |= is_member;
-                taken |= is_member && answer.place_is_taken;
+                taken |= is_member && answer.node_id_is_taken;
             }
 
             if reserved.is_none() && cluster_exists {
@@ -342,23 +345,23 @@ impl Local {
                     unknown += 1;
                 }
                 if unknown >= REFUSED_ROUNDS * 5 {
-                    return Err(StartError::NotInCluster { place: self.config.place });
+                    return Err(StartError::NotInCluster { node_id: self.config.node_id });
                 }
             }
             if refused >= REFUSED_ROUNDS {
                 return Err(StartError::Replaced {
-                    place: self.config.place,
+                    node_id: self.config.node_id,
                     servers: self.servers(),
                 });
             }
 
-            let lowest = self.config.peers.keys().next() == Some(&self.config.place);
+            let lowest = self.config.peers.keys().next() == Some(&self.config.node_id);
             let empty = |answer: &Result<HelloReply, String>| {
                 answer.as_ref().is_ok_and(|answer| answer.stage() == WireStage::Empty)
             };
             if lowest && answers.values().all(empty) {
-                self.check_role(self.config.place)?;
-                return Ok(self.step(Stage::Forming, Id::random(), self.config.place).await?);
+                self.check_role(self.config.node_id)?;
+                return Ok(self.step(Stage::Forming, Id::random(), self.config.node_id).await?);
             }
 
             if round % LOG_EVERY_ROUNDS == LOG_FIRST_ROUND {
@@ -381,23 +384,24 @@ impl Local {
     /// Returns each peer's `Hello` reply, or the reason why there is none.
     async fn ask_all(&self) -> BTreeMap<u64, Result<HelloReply, String>> {
         let own = self.folder.identity();
-        let asking = self.others().map(|(place, address)| async move {
+        let asking = self.others().map(|(node_id, address)| async move {
             let incarnation = own.incarnation.0.to_vec().into();
-            let hello = HelloRequest { place: own.place, incarnation, ..HelloRequest::default() };
+            let hello =
+                HelloRequest { node_id: own.node_id, incarnation, ..HelloRequest::default() };
             let answer = self.ask(address, hello).await;
             let answer = answer.map_err(|status| status.message().to_owned());
             if let Ok(answer) = &answer
-                && answer.place != place
+                && answer.node_id != node_id
             {
                 tracing::warn!(
                     address,
-                    expected = place,
-                    found = answer.place,
+                    expected = node_id,
+                    found = answer.node_id,
                     "another node answers; check --peers"
                 );
-                return (place, Err(format!("node {} answers there", answer.place)));
+                return (node_id, Err(format!("node {} answers there", answer.node_id)));
             }
-            (place, answer)
+            (node_id, answer)
         });
         join_all(asking).await.into_iter().collect()
     }
@@ -412,8 +416,9 @@ impl Local {
     }
 
     fn others(&self) -> impl Iterator<Item = (u64, &str)> {
-        let others = self.config.peers.iter().filter(|(place, _)| **place != self.config.place);
-        others.map(|(place, address)| (*place, address.as_str()))
+        let others =
+            self.config.peers.iter().filter(|(node_id, _)| **node_id != self.config.node_id);
+        others.map(|(node_id, address)| (*node_id, address.as_str()))
     }
 
     fn servers(&self) -> String {

@@ -30,7 +30,7 @@ use jam_proto::author::Author;
 use jam_proto::ids::{PersonId, RoomCode};
 use jam_proto::level::FeatureLevel;
 use jam_proto::limits::OPERATION_BYTES_MAX;
-use jam_proto::place;
+use jam_proto::node_id;
 use jam_proto::shard::{Outcome, Shard};
 use jam_proto::time::{Flicks, SharedTime};
 use jam_proto::wire::log::v1::log_entry::Op;
@@ -45,7 +45,7 @@ use tokio::time::{Instant, timeout};
 use tonic::Status;
 use tonic::metadata::MetadataMap;
 
-pub use transfer::{Heir, TransferError};
+pub use transfer::{TransferError, TransferTarget};
 
 use crate::disk::identity::{Folder, Id, Stage};
 use crate::disk::space::DiskRoom;
@@ -447,8 +447,9 @@ impl Group {
     pub fn sign(&self, node: u64, metadata: &mut MetadataMap) -> Result<(), Status> {
         let handle = &self.inner.handle;
         let target = handle.node(node);
-        let target = target
-            .ok_or_else(|| Status::unavailable(format!("there is no node {}", place::of(node))))?;
+        let target = target.ok_or_else(|| {
+            Status::unavailable(format!("there is no node {}", node_id::of(node)))
+        })?;
         metadata.insert_bin(link::HEADER_KEY, link::header(&handle.own, node, &target));
         Ok(())
     }

@@ -126,7 +126,7 @@ impl Unique {
             report.other = other.map(|other| other.0.to_vec().into()).unwrap_or_default();
             report.set_claim(claim);
         } else {
-            report.holder = handle.voter_at(request.place).unwrap_or(0);
+            report.holder = handle.voter_at(request.node_id).unwrap_or(0);
             // Decide by the Raft id, because a lagging member does not know the data folder of a
             // new node either.
             let is_superseded =
@@ -143,7 +143,7 @@ impl Unique {
             let stays_over = state.evidence.stays_over();
             let own = Process { id: self.process, age_ms: self.age_ms() as u64, stays_over };
             let verdict = state.callers.record_call(folder, own, self.age_ms());
-            state.evidence.told(verdict);
+            state.evidence.record_verdict(verdict);
             if !matches!(verdict, Word::Stays(_)) {
                 return;
             }
@@ -219,7 +219,7 @@ impl Asker {
     /// Returns when the log has superseded this node and the leader has stopped calling. Until the
     /// peers confirm the removal, it looks like a lost quorum.
     async fn until_cut_off(&self, raft: &Weak<Handle>) {
-        let node = self.own.node.unwrap_or(self.own.place);
+        let node = self.own.node.unwrap_or(self.own.node_id);
         loop {
             let is_alone = raft.upgrade().is_some_and(|handle| handle.heard.is_alone());
             poll::pause(if is_alone { CUT_OFF_AFTER } else { CUT_OFF_AFTER / 2 }).await;
@@ -252,9 +252,11 @@ impl Asker {
             addresses.iter().map(|address| timeout(time_limit, self.ask(address, time_limit))),
         )
         .await;
-        let node = self.own.node.unwrap_or(self.own.place);
-        match self.unique.lock().evidence.conclude(self.unique.process, node, self.own.place)? {
-            Unfit::Removed { place } if self.is_managed => Some(Unfit::RemovedMachine { place }),
+        let node = self.own.node.unwrap_or(self.own.node_id);
+        match self.unique.lock().evidence.conclude(self.unique.process, node, self.own.node_id)? {
+            Unfit::Removed { node_id } if self.is_managed => {
+                Some(Unfit::RemovedMachine { node_id })
+            }
             unfit => Some(unfit),
         }
     }
@@ -275,7 +277,7 @@ impl Asker {
         let unique = &self.unique;
         let stays_over = unique.lock().evidence.stays_over();
         HelloRequest {
-            place: self.own.place,
+            node_id: self.own.node_id,
             address: String::new(),
             node: self.own.node.unwrap_or(0),
             incarnation: self.own.incarnation.0.to_vec().into(),
@@ -311,7 +313,7 @@ impl Asker {
             Claim::Ends => Word::Ends(other),
         };
         state.unsettled |= matches!(verdict, Word::Unsettled(_));
-        state.evidence.told(verdict);
+        state.evidence.record_verdict(verdict);
         matches!(verdict, Word::Stays(_))
     }
 }

@@ -15,7 +15,7 @@ pub const PEER_TOKEN_KEY: &str = "jam-peer-token";
 
 /// The metadata key that a node itself adds to incoming calls. It holds the node id from the
 /// caller's certificate.
-pub const CERTIFIED_PLACE_KEY: &str = "jam-certified-place";
+pub const CERTIFIED_NODE_ID_KEY: &str = "jam-certified-place";
 
 /// A token that a person made up may be guessable, while 16 random characters are not.
 const PEER_TOKEN_CHARS_MIN: usize = 16;

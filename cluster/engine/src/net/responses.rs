@@ -18,7 +18,7 @@ use http_body::Frame;
 use pin_project_lite::pin_project;
 use tonic::{Response, Status};
 
-use crate::net::send_budget::{Line, Share};
+use crate::net::send_budget::{SendBudget, Share};
 
 /// The approximate size of a piece that is made on demand.
 pub const PIECE_BYTES: usize = 16 << 10;
@@ -117,7 +117,7 @@ struct Attached(Arc<Mutex<Option<axum::body::Body>>>);
 /// `connection`.
 pub fn attach<T>(
     empty: T,
-    connection: Arc<Line>,
+    connection: Arc<SendBudget>,
     messages: impl Stream<Item = Result<Message, Status>> + Send + 'static,
 ) -> Response<T> {
     let sending = Sending { connection, messages: Box::pin(messages), message: None };
@@ -185,7 +185,7 @@ pub async fn put_in_place(mut response: HttpResponse) -> HttpResponse {
 }
 
 struct Sending {
-    connection: Arc<Line>,
+    connection: Arc<SendBudget>,
     messages: Messages,
     /// The message that is being sent.
     message: Option<InPieces>,
@@ -235,7 +235,7 @@ mod tests {
     use tokio::task::unconstrained;
 
     use super::*;
-    use crate::net::send_budget::Lines;
+    use crate::net::send_budget::SendBudgets;
 
     fn list(rooms: usize) -> ListRoomsReply {
         let room = |n| RoomSummary { code: format!("room {n}"), ..Default::default() };
@@ -243,7 +243,7 @@ mod tests {
     }
 
     async fn body_of(
-        connection: &Arc<Line>,
+        connection: &Arc<SendBudget>,
         messages: Vec<Result<Message, Status>>,
     ) -> axum::body::Body {
         let attached = attach((), connection.clone(), stream::iter(messages));
@@ -254,7 +254,7 @@ mod tests {
 
     #[tokio::test]
     async fn pieces_are_the_same_on_the_wire() {
-        let connection = Lines::default().of(None);
+        let connection = SendBudgets::default().of(None);
         let small = list(1);
         let large = list(20_000);
         let source = connection.source(1).await;
@@ -269,7 +269,7 @@ mod tests {
 
     #[tokio::test]
     async fn an_error_follows_the_earlier_messages() {
-        let connection = Lines::default().of(None);
+        let connection = SendBudgets::default().of(None);
         let ended = Status::from(crate::error::api_error::ApiError::SlowWatcher);
         let messages = vec![Ok(Message::ready(framed(&list(1)))), Err(ended)];
         let collected = body_of(&connection, messages).await.collect().await.expect("a body");
@@ -282,7 +282,7 @@ mod tests {
 
     #[tokio::test]
     async fn no_piece_is_made_before_there_is_budget_for_it() {
-        let connection = Lines::default().of(None);
+        let connection = SendBudgets::default().of(None);
         let source = connection.source(1).await;
         let made = Arc::new(Mutex::new(0));
         let pieces = 1000;

@@ -44,14 +44,14 @@ const STUCK_CONTENDED_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The send budgets of all connections of a node.
 #[derive(Debug)]
-pub struct Lines {
+pub struct SendBudgets {
     open: Mutex<Registry>,
     all: Budget,
 }
 
 #[derive(Debug, Default)]
 struct Registry {
-    connections: BTreeMap<SocketAddr, Weak<Line>>,
+    connections: BTreeMap<SocketAddr, Weak<SendBudget>>,
     /// The budget that the connections of one address share.
     shared: BTreeMap<Prefix, Weak<Budget>>,
     /// The number of entries at which closed connections are next removed.
@@ -72,7 +72,7 @@ impl Registry {
 
 /// The send budget of one connection.
 #[derive(Debug)]
-pub struct Line {
+pub struct SendBudget {
     own: Budget,
     /// The budget of the connection's address.
     shared: Arc<Budget>,
@@ -112,16 +112,16 @@ pub struct Share {
     _parts: [OwnedSemaphorePermit; 3],
 }
 
-impl Default for Lines {
+impl Default for SendBudgets {
     fn default() -> Self {
         Self { open: Mutex::default(), all: Budget::new(PIECES_BYTES, SOURCES_BYTES) }
     }
 }
 
-impl Lines {
+impl SendBudgets {
     /// Registers a connection from `peer`. It stays registered for as long as the returned value is
     /// kept.
-    pub fn open(&self, peer: SocketAddr) -> Arc<Line> {
+    pub fn open(&self, peer: SocketAddr) -> Arc<SendBudget> {
         let prefix = Prefix::of(peer.ip());
         let mut open = lock(&self.open);
         open.sweep();
@@ -131,7 +131,7 @@ impl Lines {
             Arc::new(Budget::new(pieces, sources))
         });
         open.shared.insert(prefix, Arc::downgrade(&shared));
-        let connection = Arc::new(Line {
+        let connection = Arc::new(SendBudget {
             own: Budget::new(CONNECTION_PIECES_BYTES, CONNECTION_SOURCES_BYTES),
             shared,
             all: self.all.clone(),
@@ -145,7 +145,7 @@ impl Lines {
 
     /// Returns the budget of the connection from `peer`, or a new one if that connection is not
     /// registered.
-    pub fn of(&self, peer: Option<SocketAddr>) -> Arc<Line> {
+    pub fn of(&self, peer: Option<SocketAddr>) -> Arc<SendBudget> {
         let known = peer.and_then(|peer| lock(&self.open).connections.get(&peer)?.upgrade());
         known.unwrap_or_else(|| self.open(peer.unwrap_or_else(|| ([0, 0, 0, 0], 0).into())))
     }
@@ -175,7 +175,7 @@ impl Budget {
     }
 }
 
-impl Line {
+impl SendBudget {
     /// Returns the signal that is notified once when the connection must be closed.
     pub fn closing(&self) -> Arc<Notify> {
         self.close.clone()
@@ -274,7 +274,7 @@ async fn take([own, shared, all]: [&Arc<Semaphore>; 3], bytes: usize) -> Share {
 struct Piece {
     bytes: Bytes,
     number: u64,
-    connection: Arc<Line>,
+    connection: Arc<SendBudget>,
     _share: Share,
 }
 

@@ -28,7 +28,7 @@ impl Addresses {
     }
 
     /// Returns the addresses that a node advertises. `clients` is empty if it has a single port.
-    pub fn told(clients: &str, peers: &str) -> Self {
+    pub fn advertised(clients: &str, peers: &str) -> Self {
         let clients = if clients.is_empty() { peers } else { clients };
         Self { clients: clients.to_owned(), peers: peers.to_owned() }
     }
@@ -49,7 +49,7 @@ impl From<String> for Addresses {
     fn from(record: String) -> Self {
         let mut parts = record.split(' ');
         match (parts.next(), parts.next(), parts.next(), parts.next()) {
-            (Some(VERSION), Some(clients), Some(peers), None) => Self::told(clients, peers),
+            (Some(VERSION), Some(clients), Some(peers), None) => Self::advertised(clients, peers),
             _ => Self::one(record),
         }
     }
@@ -71,18 +71,18 @@ mod tests {
     #[derive(Debug, PartialEq, Serialize, Deserialize)]
     struct OldNode {
         address: String,
-        place: u64,
+        node_id: u64,
         incarnation: [u8; 16],
     }
 
     #[test]
     fn a_record_of_the_first_releases_is_read_and_written() {
         let address = "10.0.0.1:7701".to_owned();
-        let old = OldNode { address: address.clone(), place: 3, incarnation: [7; 16] };
+        let old = OldNode { address: address.clone(), node_id: 3, incarnation: [7; 16] };
         let bytes = postcard::to_stdvec(&old).expect("bytes");
         let node: PeerNode = postcard::from_bytes(&bytes).expect("a node");
         let addresses = Addresses::one(address);
-        assert_eq!(node, PeerNode { addresses, place: 3, incarnation: [7; 16] });
+        assert_eq!(node, PeerNode { addresses, node_id: 3, incarnation: [7; 16] });
         assert_eq!(
             postcard::to_stdvec(&node).expect("bytes"),
             bytes,
@@ -93,7 +93,7 @@ mod tests {
     #[test]
     fn a_record_has_both_addresses() {
         let addresses = Addresses { clients: "a:1".to_owned(), peers: "[::1]:2".to_owned() };
-        let node = PeerNode { addresses, place: 3, incarnation: [7; 16] };
+        let node = PeerNode { addresses, node_id: 3, incarnation: [7; 16] };
         let bytes = postcard::to_stdvec(&node).expect("bytes");
         assert_eq!(postcard::from_bytes::<PeerNode>(&bytes), Ok(node));
     }

@@ -6,7 +6,7 @@
 //! vote is on its disk by then. Openraft's assertions about log ids also hold only for messages
 //! that a node of this cluster created.
 
-use jam_proto::place;
+use jam_proto::node_id;
 use openraft::raft::{
     AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, StreamAppendError,
     StreamAppendResult, TransferLeaderError, TransferLeaderRequest, TransferLeaderResponse,
@@ -27,7 +27,7 @@ pub const INDEX_MAX: u64 = u64::MAX / 2;
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum OutOfBounds {
     /// The message carries the vote of a node other than its sender.
-    #[error("node {} sent a message in the name of node {}", place::of(*.from), place::of(*.of))]
+    #[error("node {} sent a message in the name of node {}", node_id::of(*.from), node_id::of(*.of))]
     NotTheSender {
         /// The sender.
         from: u64,
@@ -38,7 +38,7 @@ pub enum OutOfBounds {
     #[error(
         "node {} reports term {term}, but this node knows of no term above {own}: no election can have reached it. If \
          that node really is in that term, a forged message set its term: run `jam --servers … cluster replace` for it",
-        place::of(*.from)
+        node_id::of(*.from)
     )]
     TermTooHigh {
         /// The sender of the request or response.
@@ -49,7 +49,7 @@ pub enum OutOfBounds {
         own: u64,
     },
     /// A message that no node of the cluster can have created.
-    #[error("node {} sent a message that contradicts itself: {what}", place::of(*.from))]
+    #[error("node {} sent a message that contradicts itself: {what}", node_id::of(*.from))]
     Contradiction {
         /// The sender.
         from: u64,

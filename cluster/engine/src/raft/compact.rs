@@ -21,8 +21,8 @@ const KEYS_PER_WRITE: usize = 64;
 
 /// Compacts the store in `folder`, which must be on the real disk. Returns the last purged log
 /// index. Blocks.
-pub fn compact(world: &World, folder: &Path, place: u64) -> Result<Option<u64>, StoreError> {
-    let opened = Opened::open(world, folder, place, FILE_BYTES)?;
+pub fn compact(world: &World, folder: &Path, node_id: u64) -> Result<Option<u64>, StoreError> {
+    let opened = Opened::open(world, folder, node_id, FILE_BYTES)?;
     rewrite(world, folder, opened)
         .map_err(|source| StoreError::Io { folder: folder.to_owned(), source })
 }

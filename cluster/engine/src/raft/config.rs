@@ -11,7 +11,7 @@ use crate::net::credential::Credential;
 #[derive(Clone, Debug)]
 pub struct GroupConfig {
     /// This node's `--id`.
-    pub place: u64,
+    pub node_id: u64,
     /// Its data folder.
     pub data: PathBuf,
     /// The addresses at which it is reached.

@@ -297,10 +297,10 @@ impl Handle {
         self.links.address_of(id, known)
     }
 
-    /// Returns whether any member has the `--id` `place`.
-    pub fn has_place(&self, place: u64) -> bool {
+    /// Returns whether any member has the `--id` `node_id`.
+    pub fn has_node_id(&self, node_id: u64) -> bool {
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow_watched();
-        metrics.membership_config.nodes().any(|(_, node)| node.place == place)
+        metrics.membership_config.nodes().any(|(_, node)| node.node_id == node_id)
     }
 }

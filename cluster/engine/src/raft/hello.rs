@@ -19,7 +19,8 @@ impl Handle {
     /// Sends `Hello` to the node at `address`, whichever node that is.
     pub(super) async fn hello(&self, address: &str, ttl: Duration) -> Result<HelloReply, Status> {
         let incarnation = self.own.incarnation.0.to_vec().into();
-        let hello = HelloRequest { place: self.own.place, incarnation, ..HelloRequest::default() };
+        let hello =
+            HelloRequest { node_id: self.own.node_id, incarnation, ..HelloRequest::default() };
         let mut client = self.links.client(address, Traffic::Quick)?;
         let asked = timeout(ttl, client.hello(self.links.request(hello, ttl))).await;
         Ok(asked.map_err(|_| Status::deadline_exceeded("no answer"))??.into_inner())

@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use futures_util::{Stream, StreamExt, future, stream};
-use jam_proto::place;
+use jam_proto::node_id;
 use jam_proto::wire::peer::v1::{PeerHeader, RaftMessage};
 use openraft::async_runtime::WatchReceiver;
 use openraft::raft::{AppendEntriesRequest, TransferLeaderRequest, VoteRequest};
@@ -55,9 +55,9 @@ impl Handle {
     /// open.
     fn check_sender(&self, header: &PeerHeader) -> Result<(), Status> {
         let from = header.from;
-        let place = place::of(header.from);
+        let node_id = node_id::of(header.from);
         if from == 0 || self.own.node == Some(from) {
-            let message = format!("a call in the name of node {place} can't come from there");
+            let message = format!("a call in the name of node {node_id} can't come from there");
             return Err(Status::failed_precondition(message));
         }
 
@@ -69,12 +69,12 @@ impl Handle {
         match incarnation {
             Some(incarnation) if incarnation[..] != header.from_incarnation[..] => {
                 Err(Status::failed_precondition(format!(
-                    "node {place} came back with another data folder; replace it"
+                    "node {node_id} came back with another data folder; replace it"
                 )))
             }
             None if self.state.read().shard.is_superseded(from) => {
                 Err(Status::failed_precondition(format!(
-                    "node {place} was replaced or removed, and is out of the cluster; stop it"
+                    "node {node_id} was replaced or removed, and is out of the cluster; stop it"
                 )))
             }
             Some(_) | None => Ok(()),

@@ -19,7 +19,7 @@ const ASK_TIMEOUT: Duration = Duration::from_millis(500);
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct MemberLevel {
     /// The `--id` of its jamd.
-    pub place: u64,
+    pub node_id: u64,
     /// The highest level that it allows the cluster to rise to, or `None` if it does not respond.
     pub allowed: Option<FeatureLevel>,
 }
@@ -32,11 +32,11 @@ pub enum Held {
     AtTop(FeatureLevel),
     /// A member runs an older build, or was started with `--level-max`.
     #[error(
-        "node {place} allows feature level {allowed} only: upgrade it, or start it without --level-max"
+        "node {node_id} allows feature level {allowed} only: upgrade it, or start it without --level-max"
     )]
     Below {
         /// The `--id` of the node that holds the level down.
-        place: u64,
+        node_id: u64,
         /// The highest level that it allows.
         allowed: FeatureLevel,
     },
@@ -48,8 +48,8 @@ pub enum Held {
     Silent(Vec<u64>),
 }
 
-fn silent_nodes(places: &[u64]) -> String {
-    let list: Vec<String> = places.iter().map(u64::to_string).collect();
+fn silent_nodes(node_ids: &[u64]) -> String {
+    let list: Vec<String> = node_ids.iter().map(u64::to_string).collect();
     match list.len() {
         1 => format!("node {} does not", list[0]),
         _ => format!("nodes {} do not", list.join(", ")),
@@ -63,17 +63,17 @@ pub fn decide(
     members: &[MemberLevel],
     force: bool,
 ) -> Result<FeatureLevel, Held> {
-    let answers = members.iter().filter_map(|member| Some((member.allowed?, member.place)));
-    let Some((lowest, place)) = answers.min() else { return Err(Held::AtTop(in_force)) };
+    let answers = members.iter().filter_map(|member| Some((member.allowed?, member.node_id)));
+    let Some((lowest, node_id)) = answers.min() else { return Err(Held::AtTop(in_force)) };
     let highest = members.iter().filter_map(|member| member.allowed).max();
     if highest.is_some_and(|highest| highest <= in_force) {
         return Err(Held::AtTop(in_force));
     }
     if lowest <= in_force {
-        return Err(Held::Below { place, allowed: lowest });
+        return Err(Held::Below { node_id, allowed: lowest });
     }
     let silent = members.iter().filter(|member| member.allowed.is_none());
-    let silent: Vec<u64> = silent.map(|member| member.place).collect();
+    let silent: Vec<u64> = silent.map(|member| member.node_id).collect();
     if !silent.is_empty() && !force {
         return Err(Held::Silent(silent));
     }
@@ -85,7 +85,7 @@ impl Handle {
     /// do personal machines that are away.
     pub async fn member_levels(&self) -> Vec<MemberLevel> {
         let membership = self.raft.metrics().borrow_watched().membership_config.clone();
-        let counted = membership.nodes().filter(|(id, _)| !jam_proto::place::is_edge(**id));
+        let counted = membership.nodes().filter(|(id, _)| !jam_proto::node_id::is_edge(**id));
         let counted: Vec<_> = counted.collect();
         let membership = &membership;
         let asking = counted.into_iter().map(|(&id, node)| async move {
@@ -97,7 +97,7 @@ impl Handle {
             let record = self.state.read().shard.machine(id).cloned();
             let may_be_away = record.is_some_and(|it| it.is_personal && (it.is_away || !votes));
             (allowed.is_some() || !may_be_away)
-                .then_some(MemberLevel { place: node.place, allowed })
+                .then_some(MemberLevel { node_id: node.node_id, allowed })
         });
         join_all(asking).await.into_iter().flatten().collect()
     }
@@ -118,8 +118,8 @@ mod tests {
     use super::*;
 
     fn members(allowed: [Option<u32>; 3]) -> Vec<MemberLevel> {
-        let member = |(place, allowed): (u64, Option<u32>)| MemberLevel {
-            place,
+        let member = |(node_id, allowed): (u64, Option<u32>)| MemberLevel {
+            node_id,
             allowed: allowed.map(FeatureLevel),
         };
         (1..).zip(allowed).map(member).collect()
@@ -128,7 +128,7 @@ mod tests {
     #[test]
     fn every_member_must_allow_the_level() {
         let at = FeatureLevel(1);
-        let below = |place, allowed| Err(Held::Below { place, allowed: FeatureLevel(allowed) });
+        let below = |node_id, allowed| Err(Held::Below { node_id, allowed: FeatureLevel(allowed) });
         for (allowed, force, expected) in [
             ([Some(2), Some(2), Some(2)], false, Ok(FeatureLevel(2))),
             ([Some(3), Some(2), Some(4)], false, Ok(FeatureLevel(2))),

@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use jam_link::{ChannelPool, KeepAlive};
-use jam_proto::place;
+use jam_proto::node_id;
 use jam_proto::wire::peer::v1::PeerHeader;
 use jam_proto::wire::peer::v1::peer_client::PeerClient;
 use jam_world::World;
@@ -17,7 +17,7 @@ use tonic::{Request, Status};
 use super::pace::Pace;
 use super::types::PeerNode;
 use crate::disk::identity::{Id, Identity};
-use crate::net::credential::{CERTIFIED_PLACE_KEY, Credential};
+use crate::net::credential::{CERTIFIED_NODE_ID_KEY, Credential};
 use crate::net::peers;
 
 /// The metadata key of the header that identifies a call's sender and recipient.
@@ -219,7 +219,7 @@ pub fn check(
             "this node belongs to another cluster ({}) than node {} ({}): one of them has a data folder from before a restore, \
              or a wrong one; stop that node",
             name(own.cluster),
-            place::of(header.from),
+            node_id::of(header.from),
             name(Id::from_wire(&header.cluster)),
         ));
     }
@@ -227,9 +227,9 @@ pub fn check(
     {
         return refuse(format!(
             "this is node {} with data folder {}, not the node {} that was meant",
-            own.place,
+            own.node_id,
             own.incarnation,
-            place::of(header.to)
+            node_id::of(header.to)
         ));
     }
     // A sender that is not in this node's membership may be a newer member, which Raft handles. A
@@ -239,14 +239,14 @@ pub fn check(
     if sender.incarnation[..] != header.from_incarnation[..] {
         return refuse(format!(
             "node {} came back with another data folder; replace it",
-            sender.place
+            sender.node_id
         ));
     }
-    let certified = metadata.get(CERTIFIED_PLACE_KEY).and_then(|place| place.to_str().ok());
-    if let Some(place) = certified.filter(|place| *place != sender.place.to_string()) {
+    let certified = metadata.get(CERTIFIED_NODE_ID_KEY).and_then(|node_id| node_id.to_str().ok());
+    if let Some(node_id) = certified.filter(|node_id| *node_id != sender.node_id.to_string()) {
         return refuse(format!(
-            "the certificate of node {} is for node id {place}; give it its own with --peer-cert",
-            sender.place
+            "the certificate of node {} is for node id {node_id}; give it its own with --peer-cert",
+            sender.node_id
         ));
     }
     Ok(header)
@@ -275,17 +275,19 @@ mod tests {
 
     #[test]
     fn only_the_node_that_is_meant_takes_a_call() -> Result<(), Box<dyn std::error::Error>> {
-        let folder = |place| -> Result<(tempfile::TempDir, Identity), Box<dyn std::error::Error>> {
-            let path = tempfile::tempdir()?;
-            let opened = crate::disk::identity::Folder::open(&World::real(), path.path(), place)?;
-            let identity = opened.identity();
-            Ok((path, Identity { cluster: Some(Id([9; 16])), node: Some(place), ..identity }))
-        };
+        let folder =
+            |node_id| -> Result<(tempfile::TempDir, Identity), Box<dyn std::error::Error>> {
+                let path = tempfile::tempdir()?;
+                let opened =
+                    crate::disk::identity::Folder::open(&World::real(), path.path(), node_id)?;
+                let identity = opened.identity();
+                Ok((path, Identity { cluster: Some(Id([9; 16])), node: Some(node_id), ..identity }))
+            };
         let (_one, one) = folder(1)?;
         let (_two, two) = folder(2)?;
         let node = |identity: &Identity| PeerNode {
             addresses: Addresses::one("a:1".to_owned()),
-            place: identity.place,
+            node_id: identity.node_id,
             incarnation: identity.incarnation.0,
         };
         let credential = Credential::new(Some("secret"), None)?;
@@ -298,11 +300,11 @@ mod tests {
         assert!(check(&good, &two, |_| Some(node(&one))).is_ok());
         assert!(check(&good, &two, |_| None).is_ok());
         assert!(good.get("authorization").is_some());
-        for (place, is_taken) in [("1", true), ("2", false)] {
+        for (node_id, is_taken) in [("1", true), ("2", false)] {
             let mut certified = good.clone();
-            certified.insert(CERTIFIED_PLACE_KEY, place.parse()?);
+            certified.insert(CERTIFIED_NODE_ID_KEY, node_id.parse()?);
             let checked = check(&certified, &two, |_| Some(node(&one)));
-            assert_eq!(checked.is_ok(), is_taken, "by a certificate for place {place}");
+            assert_eq!(checked.is_ok(), is_taken, "by a certificate for place {node_id}");
         }
         let wiped = Identity { incarnation: Id([1; 16]), ..two.clone() };
         assert!(check(&good, &wiped, |_| None).is_err());

@@ -41,7 +41,7 @@ pub fn status(metrics: &RaftMetrics<Types>, lease: Duration) -> GroupStatus {
         let alive = id == metrics.id || heard.is_some_and(|at| at.elapsed() < ALIVE_WITHIN);
         Member {
             id,
-            place: node.place,
+            node_id: node.node_id,
             addresses: node.addresses.clone(),
             voter: voters.contains(&id),
             matched: leads.then(|| matched.map_or(0, |matched| matched.index)),
@@ -144,7 +144,7 @@ pub(crate) async fn follow_status(
 fn is_same_except_progress(one: &GroupStatus, other: &GroupStatus) -> bool {
     let leadership = |status: &GroupStatus| (status.term, status.leader, status.leads_with_lease);
     let member = |a: &Member, b: &Member| {
-        (a.id, a.place, a.voter, &a.addresses) == (b.id, b.place, b.voter, &b.addresses)
+        (a.id, a.node_id, a.voter, &a.addresses) == (b.id, b.node_id, b.voter, &b.addresses)
     };
     leadership(one) == leadership(other)
         && one.members.len() == other.members.len()
@@ -178,12 +178,12 @@ impl Handle {
         self.state.read().membership.nodes().map(|(id, node)| (*id, node.clone())).collect()
     }
 
-    /// Returns the Raft id of the voter whose `--id` is `place`, according to the applied
+    /// Returns the Raft id of the voter whose `--id` is `node_id`, according to the applied
     /// membership. While one voter is replacing another, this is the newer one.
-    pub fn voter_at(&self, place: u64) -> Option<u64> {
+    pub fn voter_at(&self, node_id: u64) -> Option<u64> {
         let state = self.state.read();
         let voters = state.membership.voter_ids().filter(|id| {
-            state.membership.membership().get_node(id).is_some_and(|node| node.place == place)
+            state.membership.membership().get_node(id).is_some_and(|node| node.node_id == node_id)
         });
         voters.max()
     }
@@ -238,7 +238,7 @@ impl Handle {
             return Err(Status::failed_precondition(format!(
                 "node {} has started with another data folder, which it must not lose; run `jam --servers … cluster \
                  replace {}` again and start with an empty one",
-                request.place, request.place
+                request.node_id, request.node_id
             )));
         }
 
@@ -248,7 +248,7 @@ impl Handle {
         if votes {
             return Ok(JoinReply { voter: true, ..answer("") });
         }
-        if jam_proto::place::is_edge(request.node) {
+        if jam_proto::node_id::is_edge(request.node) {
             return Ok(answer("the log"));
         }
         if let Some(missing) = missing(&metrics, request, required) {
@@ -307,18 +307,18 @@ impl Handle {
         if Id::from_wire(&request.cluster) != self.own.cluster {
             return Err(Status::failed_precondition("this is another cluster"));
         }
-        let JoinRequest { node, place, .. } = request;
-        match self.state.read().shard.replacement(*place).and_then(Holder::raft_id) {
+        let JoinRequest { node, node_id, .. } = request;
+        match self.state.read().shard.replacement(*node_id).and_then(Holder::raft_id) {
             Some(latest) if latest == *node || (latest > *node && votes) => Ok(incarnation),
             Some(latest) if latest > *node => {
                 let sentence = format!(
-                    "node {place} was replaced once more; move its data folder away and start jamd --id {place} \
+                    "node {node_id} was replaced once more; move its data folder away and start jamd --id {node_id} \
                      with an empty one"
                 );
                 Err(ApiError::NodeReplaced(sentence).into())
             }
             _ => Err(Status::failed_precondition(format!(
-                "the cluster is not waiting for a new node {place}; run `jam --servers … cluster replace {place}`"
+                "the cluster is not waiting for a new node {node_id}; run `jam --servers … cluster replace {node_id}`"
             ))),
         }
     }
@@ -330,13 +330,13 @@ impl Handle {
         incarnation: Id,
         membership: &StoredMembership,
     ) -> Result<(), Status> {
-        let stale = learners_of(membership, request.place);
+        let stale = learners_of(membership, request.node_id);
         if !stale.is_empty() {
             self.change(ChangeMembers::RemoveNodes(stale)).await?;
         }
         let node = PeerNode {
-            addresses: Addresses::told(&request.client_address, &request.address),
-            place: request.place,
+            addresses: Addresses::advertised(&request.client_address, &request.address),
+            node_id: request.node_id,
             incarnation: incarnation.0,
         };
         self.change(ChangeMembers::AddNodes(BTreeMap::from([(request.node, node)]))).await
@@ -349,8 +349,10 @@ impl Handle {
         request: &JoinRequest,
         membership: &StoredMembership,
     ) -> Result<bool, Status> {
-        let others =
-            membership.nodes().filter(|(_, node)| node.place != request.place).map(|(&id, _)| id);
+        let others = membership
+            .nodes()
+            .filter(|(_, node)| node.node_id != request.node_id)
+            .map(|(&id, _)| id);
         let others: BTreeSet<u64> = others.collect();
         let mut voters: BTreeSet<u64> =
             membership.voter_ids().filter(|id| others.contains(id)).collect();
@@ -366,7 +368,7 @@ impl Handle {
         if !self.change_voters(membership, change, &[(request.node, request.holds_at)]).await? {
             return Ok(false);
         }
-        tracing::info!(node = request.place, raft_id = request.node, "a new node became a voter");
+        tracing::info!(node = request.node_id, raft_id = request.node, "a new node became a voter");
         Ok(true)
     }
 }
@@ -381,7 +383,7 @@ fn check_level(request: &JoinRequest, in_force: FeatureLevel) -> Result<(), Stat
     Err(Status::failed_precondition(format!(
         "the cluster runs at feature level {in_force}, and the build of node {} knows levels up to {known}; install the \
          build that the other nodes run",
-        request.place
+        request.node_id
     )))
 }
 
@@ -400,11 +402,11 @@ fn missing(metrics: &RaftMetrics<Types>, request: &JoinRequest, required: u64) -
     (!holds_songs).then(|| "songs".to_owned())
 }
 
-/// Returns the learners that began to join with the `--id` `place` and were lost before they became
+/// Returns the learners that began to join with the `--id` `node_id` and were lost before they became
 /// voters.
-fn learners_of(membership: &StoredMembership, place: u64) -> BTreeSet<u64> {
+fn learners_of(membership: &StoredMembership, node_id: u64) -> BTreeSet<u64> {
     let voters: BTreeSet<u64> = membership.voter_ids().collect();
-    let at_place =
-        membership.nodes().filter(|(id, node)| node.place == place && !voters.contains(id));
-    at_place.map(|(&id, _)| id).collect()
+    let at_node_id =
+        membership.nodes().filter(|(id, node)| node.node_id == node_id && !voters.contains(id));
+    at_node_id.map(|(&id, _)| id).collect()
 }

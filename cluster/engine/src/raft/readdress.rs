@@ -53,7 +53,7 @@ impl Handle {
             return waits("a change of members that is under way");
         }
 
-        let addresses = Addresses::told(&request.client_address, &request.address);
+        let addresses = Addresses::advertised(&request.client_address, &request.address);
         let done = ReaddressReply { done: true, ..ReaddressReply::default() };
         if known.addresses == addresses {
             return Ok(done);
@@ -62,7 +62,7 @@ impl Handle {
             self.check_reachable(&addresses.peers, known).await?;
         }
 
-        tracing::info!(node = known.place, ?addresses, "a node's address has changed");
+        tracing::info!(node = known.node_id, ?addresses, "a node's address has changed");
         let node = PeerNode { addresses, ..known.clone() };
         self.change(ChangeMembers::SetNodes(BTreeMap::from([(request.node, node)]))).await?;
         Ok(done)
@@ -76,27 +76,27 @@ impl Handle {
         address: &str,
     ) -> Result<Addresses, ApiError> {
         let changed = || ApiError::Unavailable("the members changed meanwhile".to_owned());
-        let PeerNode { place, incarnation, .. } = self.node(id).ok_or_else(changed)?;
+        let PeerNode { node_id, incarnation, .. } = self.node(id).ok_or_else(changed)?;
         let answer = self.hello(address, ASK_TIMEOUT).await.map_err(|status| {
             ApiError::NodeSilent(format!(
-                "the leader reaches no node at {address} ({}); start node {place} there first, with its data folder",
+                "the leader reaches no node at {address} ({}); start node {node_id} there first, with its data folder",
                 status.message()
             ))
         })?;
 
         if answer.incarnation[..] != incarnation[..] {
             return Err(ApiError::bad_request(format!(
-                "the node at {address} does not have the data folder of node {place}; check the address"
+                "the node at {address} does not have the data folder of node {node_id}; check the address"
             )));
         }
         if answer.address != address {
             return Err(ApiError::bad_request(format!(
-                "node {place} answers at {address}, but does not advertise that as its address; start it with this build, and with \
-                 {place}={address} in --peers"
+                "node {node_id} answers at {address}, but does not advertise that as its address; start it with this build, and with \
+                 {node_id}={address} in --peers"
             )));
         }
 
-        let addresses = Addresses::told(&answer.client_address, address);
+        let addresses = Addresses::advertised(&answer.client_address, address);
         let request = ReaddressRequest {
             cluster: answer.cluster,
             node: id,

@@ -43,11 +43,11 @@ impl Opened {
     pub fn open(
         world: &World,
         folder: &Path,
-        place: u64,
+        node_id: u64,
         journal_bytes: usize,
     ) -> Result<Self, StoreError> {
         let disk = world.disk.as_ref();
-        let errors = Errors { folder, place };
+        let errors = Errors { folder, node_id };
         disk.make_folder(folder).map_err(|error| errors.io(error))?;
         let db = disk.database(&folder.join(SLED), CACHE_BYTES);
         let db = db.map_err(|error| errors.unusable(error))?;
@@ -57,7 +57,7 @@ impl Opened {
         if found.vote < promised.vote || found.last < promised.last {
             let found = describe(&found);
             let promised = describe(&promised);
-            return Err(StoreError::Behind { place, found, promised });
+            return Err(StoreError::Behind { node_id, found, promised });
         }
 
         let journaled =
@@ -68,7 +68,7 @@ impl Opened {
         let memory = bring_up_to_date(db.as_ref(), &journaled, &errors)?;
         let terms = [memory.vote.map(|vote| vote.leader_id.term), memory.last.map(term_of)];
         if let Some(term) = terms.into_iter().flatten().find(|&term| term > TERM_MAX) {
-            return Err(StoreError::TermTooHigh { place, term });
+            return Err(StoreError::TermTooHigh { node_id, term });
         }
         let promise = |journal| Promise { vote: memory.vote, last: memory.last, journal };
         let io = |error| errors.io(error);
@@ -88,7 +88,7 @@ impl Opened {
 /// trusted.
 struct Errors<'a> {
     folder: &'a Path,
-    place: u64,
+    node_id: u64,
 }
 
 impl Errors<'_> {
@@ -97,7 +97,7 @@ impl Errors<'_> {
     }
 
     fn untrusted(&self, why: String) -> StoreError {
-        StoreError::Untrusted { place: self.place, why }
+        StoreError::Untrusted { node_id: self.node_id, why }
     }
 
     fn newer(&self, what: String) -> StoreError {

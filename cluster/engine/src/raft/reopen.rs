@@ -39,7 +39,7 @@ pub struct Files {
     /// The store's folder.
     pub folder: PathBuf,
     /// The `--id` of this node.
-    pub place: u64,
+    pub node_id: u64,
     /// The preallocated size of the journal's files.
     pub journal_bytes: usize,
     /// The open database. It is `None` while the store is stalled, and after it is closed.
@@ -102,15 +102,15 @@ impl Files {
         rewrite(&self.world, &self.folder).await?;
         let world = self.world.clone();
         let folder = self.folder.clone();
-        let place = self.place;
+        let node_id = self.node_id;
         let journal_bytes = self.journal_bytes;
-        let open = move || Opened::open(&world, &folder, place, journal_bytes);
+        let open = move || Opened::open(&world, &folder, node_id, journal_bytes);
         let Opened { db, vote_file, journal, promise, .. } =
             self.world.blocking(open).await.map_err(io)??;
         if promise.vote < acknowledged.vote || promise.last < acknowledged.last {
             let found = describe(&promise);
             let promised = describe(acknowledged);
-            return Err(StoreError::Behind { place, found, promised });
+            return Err(StoreError::Behind { node_id, found, promised });
         }
         // The journal may have held a truncation that the previous checkpointer never processed.
         self.written.fetch_min(after(promise.last), Ordering::AcqRel);

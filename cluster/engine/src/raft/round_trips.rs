@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use jam_proto::place;
+use jam_proto::node_id;
 use openraft::async_runtime::WatchReceiver;
 use tokio::time::{Instant, sleep};
 
@@ -33,7 +33,7 @@ impl Handle {
     /// The timeout of a call to a member that may take `near` on a LAN. It allows for TCP and TLS
     /// handshakes.
     pub(crate) fn timeout_for(&self, node: u64, near: Duration) -> Duration {
-        let round_trip = match place::is_edge(node) {
+        let round_trip = match node_id::is_edge(node) {
             true => EDGE_ROUND_TRIP,
             false => self.pace().round_trip_to(node, Instant::now()),
         };
@@ -47,7 +47,7 @@ impl Handle {
         loop {
             let membership = metrics.borrow_watched().membership_config.clone();
             let mut others: BTreeSet<u64> = membership.nodes().map(|(id, _)| *id).collect();
-            others.retain(|id| Some(*id) != self.own.node && !place::is_edge(*id));
+            others.retain(|id| Some(*id) != self.own.node && !node_id::is_edge(*id));
             self.pace().set_members(&others, membership.voter_ids().collect(), Instant::now());
             let mut probes = Vec::new();
             for id in &others {
@@ -79,7 +79,7 @@ impl Handle {
                 continue;
             }
             sleep(INTERVAL_MIN).await;
-            let is_stretched = pace.factor() > 1 && !self.own.node.is_some_and(place::is_edge);
+            let is_stretched = pace.factor() > 1 && !self.own.node.is_some_and(node_id::is_edge);
             let is_due_soon = is_stretched || round_trip.is_none();
             tokio::select! {
                 () = sleep(if is_due_soon { STRETCHED_INTERVAL } else { INTERVAL }) => {}

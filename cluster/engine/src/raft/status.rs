@@ -31,7 +31,7 @@ pub struct Member {
     /// Its Raft id.
     pub id: u64,
     /// The `--id` of its jamd.
-    pub place: u64,
+    pub node_id: u64,
     /// Its addresses.
     pub addresses: Addresses,
     /// Whether it votes.
@@ -45,7 +45,7 @@ pub struct Member {
 impl Member {
     /// Whether it is an edge, which never votes.
     pub fn is_edge(&self) -> bool {
-        jam_proto::place::is_edge(self.id)
+        jam_proto::node_id::is_edge(self.id)
     }
 }
 

@@ -36,19 +36,20 @@ impl Store {
     pub async fn open(
         world: &World,
         folder: &Path,
-        place: u64,
+        node_id: u64,
         journal_bytes: usize,
     ) -> Result<Self, StoreError> {
         let opening_world = world.clone();
         let path = folder.to_owned();
-        let opened =
-            world.blocking(move || Opened::open(&opening_world, &path, place, journal_bytes)).await;
+        let opened = world
+            .blocking(move || Opened::open(&opening_world, &path, node_id, journal_bytes))
+            .await;
         let io = |source| StoreError::Io { folder: folder.to_owned(), source };
         let opened = opened.map_err(io)??;
         let files = Files {
             world: world.clone(),
             folder: folder.to_owned(),
-            place,
+            node_id,
             journal_bytes,
             open: ArcSwapOption::empty(),
             written: Arc::new(AtomicU64::new(after(opened.promise.last))),

@@ -9,12 +9,12 @@ pub enum StoreError {
     /// The log on disk is older than what this node has acknowledged to others.
     #[error(
         "the log on disk is older than what this node has acknowledged ({found}, and it promised {promised}): the disk \
-         has lost data. Move the data folder away, run `jam --servers … cluster replace {place}` against the other \
+         has lost data. Move the data folder away, run `jam --servers … cluster replace {node_id}` against the other \
          nodes, and start jamd again with an empty folder"
     )]
     Behind {
         /// The `--id` of this node.
-        place: u64,
+        node_id: u64,
         /// What sled holds.
         found: String,
         /// What the vote file says.
@@ -23,11 +23,11 @@ pub enum StoreError {
     /// A file that records this node's votes and acknowledgments is missing or unreadable.
     #[error(
         "what this node has promised can't be read ({why}), so its log can't be trusted. Move the data folder away, run \
-         `jam --servers … cluster replace {place}` against the other nodes, and start jamd again with an empty folder"
+         `jam --servers … cluster replace {node_id}` against the other nodes, and start jamd again with an empty folder"
     )]
     Untrusted {
         /// The `--id` of this node.
-        place: u64,
+        node_id: u64,
         /// What is wrong.
         why: String,
     },
@@ -45,12 +45,12 @@ pub enum StoreError {
     /// The term of the last vote is so high that hardly any term can follow it.
     #[error(
         "the last vote of this node is of term {term}, which no election reaches: a forged message set it, and no term can \
-         follow it. Move the data folder away, run `jam --servers … cluster replace {place}` against the other nodes, and \
+         follow it. Move the data folder away, run `jam --servers … cluster replace {node_id}` against the other nodes, and \
          start jamd again with an empty folder"
     )]
     TermTooHigh {
         /// The `--id` of this node.
-        place: u64,
+        node_id: u64,
         /// The term.
         term: u64,
     },

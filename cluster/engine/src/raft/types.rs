@@ -91,7 +91,7 @@ pub struct PeerNode {
     /// Its addresses.
     pub addresses: Addresses,
     /// The `--id` of its jamd.
-    pub place: u64,
+    pub node_id: u64,
     /// The incarnation of the data folder that holds its log. A node with another folder is another
     /// node, whatever id it claims.
     pub incarnation: [u8; 16],

@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use jam_proto::place;
+use jam_proto::node_id;
 use jam_proto::shard::Holder;
 use openraft::ChangeMembers;
 use openraft::async_runtime::WatchReceiver;
@@ -27,15 +27,18 @@ impl Handle {
     /// Removes the members whose `--id` is vacant from the membership. Only the leader can do this.
     pub async fn finish_removals(self: &Arc<Self>) -> Result<(), Status> {
         let membership = self.raft.metrics().borrow_watched().membership_config.clone();
-        let is_vacant = |place| self.state.read().shard.replacement(place) == Some(Holder::Vacant);
+        let is_vacant =
+            |node_id| self.state.read().shard.replacement(node_id) == Some(Holder::Vacant);
         // If outgoing voters are demoted to learners, so is a voter that was replaced.
         let retains = self.state.read().shard.grows_by_tokens();
-        let is_replaced = |id: u64, place| {
-            retains && self.voter_at(place) > Some(id) && membership.voter_ids().all(|it| it != id)
+        let is_replaced = |id: u64, node_id| {
+            retains
+                && self.voter_at(node_id) > Some(id)
+                && membership.voter_ids().all(|it| it != id)
         };
         let leaving = membership
             .nodes()
-            .filter(|(id, it)| is_vacant(it.place) || is_replaced(**id, it.place));
+            .filter(|(id, it)| is_vacant(it.node_id) || is_replaced(**id, it.node_id));
         let (voters, learners): (BTreeSet<u64>, BTreeSet<u64>) =
             leaving.map(|(id, _)| *id).partition(|id| membership.voter_ids().any(|it| it == *id));
         if !learners.is_empty() {
@@ -73,7 +76,7 @@ pub async fn finish_changes(handle: Weak<Handle>) {
             && entry == seen
         {
             tracing::info!(
-                voters = ?Vec::from_iter(voters.iter().copied().map(place::of)),
+                voters = ?Vec::from_iter(voters.iter().copied().map(node_id::of)),
                 "finishing a change of the members that an earlier leader began"
             );
             match handle.change(ChangeMembers::ReplaceAllVoters(voters)).await {

@@ -16,7 +16,7 @@ mod state;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use arc_swap::ArcSwap;
-use jam_proto::sync::{Doubt, SharedMap, SlewedMap, Succession};
+use jam_proto::sync::{ErrorBound, SharedMap, SlewedMap, Succession};
 use jam_proto::time::{Flicks, SharedTime};
 use jam_world::Clock;
 use tokio::sync::watch;
@@ -78,7 +78,7 @@ impl NodeClock {
                 set_raw_ns: saved.set_raw_ns,
                 epoch: saved.epoch,
                 last_epoch: saved.last_epoch.max(saved.epoch),
-                doubt: Doubt::new(saved.error_bound_ns, saved.drift_bound_ppb),
+                error_bound: ErrorBound::new(saved.error_bound_ns, saved.drift_bound_ppb),
                 measured_raw_ns: saved.raw_ns,
                 term: saved.term,
                 reference: saved.reference.into(),
@@ -96,7 +96,7 @@ impl NodeClock {
                 set_raw_ns: now.raw_ns,
                 epoch: 0,
                 last_epoch: saved.map_or(0, |saved| saved.last_epoch.max(saved.epoch)),
-                doubt: Doubt::UNKNOWN,
+                error_bound: ErrorBound::UNKNOWN,
                 measured_raw_ns: now.raw_ns,
                 term: 0,
                 reference: Succession::default(),
@@ -222,7 +222,7 @@ impl NodeClock {
         let state = self.state.load();
         // The leaders after the reference are left out, because they are applied from the log
         // again.
-        let doubt = state.error_to_reference_at(now.raw_ns);
+        let error_bound = state.error_to_reference_at(now.raw_ns);
         Saved {
             boot_id: boot_id.to_owned(),
             raw_ns: now.raw_ns,
@@ -231,8 +231,8 @@ impl NodeClock {
             drift: state.map.drift(),
             set_raw_ns: state.set_raw_ns,
             epoch: state.epoch,
-            error_bound_ns: doubt.bound_ns,
-            drift_bound_ppb: doubt.drift_ppb,
+            error_bound_ns: error_bound.bound_ns,
+            drift_bound_ppb: error_bound.drift_ppb,
             term: state.term,
             reference: state.reference.into(),
             last_epoch: state.last_epoch,
@@ -260,7 +260,7 @@ impl NodeClock {
         self.change(|state| {
             if let Role::Leading(_) = state.role {
                 state.measured_raw_ns = self.raw_ns();
-                state.doubt = state.error_to_reference_at(state.measured_raw_ns);
+                state.error_bound = state.error_to_reference_at(state.measured_raw_ns);
             }
             state.role = Role::Following;
         });
@@ -293,7 +293,7 @@ impl NodeClock {
             self.baseline.store(Arc::new(now));
             self.assume_outage();
             state.epoch = 0;
-            state.doubt = Doubt::UNKNOWN;
+            state.error_bound = ErrorBound::UNKNOWN;
             state.role = Role::Following;
             true
         });

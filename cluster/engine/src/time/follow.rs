@@ -50,7 +50,7 @@ impl Follower {
             };
             if let Err(status) = failed {
                 self.links.credential().log_refusal(&leader.addresses.peers, &status);
-                tracing::debug!(leader = leader.place, %status, "can't reach the leader's clock");
+                tracing::debug!(leader = leader.node_id, %status, "can't reach the leader's clock");
             }
             sleep(LeaderClock::RETRY_PAUSE).await;
         }
@@ -72,7 +72,7 @@ impl Follower {
             };
             if self.clock.learn(&burst, known) == Learned::StoodStill {
                 tracing::warn!(
-                    leader = leader.place,
+                    leader = leader.node_id,
                     "this node's or the leader's clock was paused; measuring again"
                 );
             }
@@ -95,7 +95,7 @@ impl Follower {
             if reply.cluster_id != self.cluster_id || reply.node != leader.id {
                 return Err(ApiError::OtherCluster.into());
             }
-            self.metrics.round_trip(leader.place, began.elapsed());
+            self.metrics.round_trip(leader.node_id, began.elapsed());
             if !burst.take(probe, reply) {
                 return Ok(burst.measured());
             }

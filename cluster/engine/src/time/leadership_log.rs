@@ -6,7 +6,7 @@
 
 use std::time::Duration;
 
-use jam_proto::place;
+use jam_proto::node_id;
 use tokio::time::{Instant, sleep_until};
 
 use crate::group::shard::{Group, GroupStatus};
@@ -57,7 +57,13 @@ impl LogLine {
             Self::Leads { leader, term, leaders, leaderless } => {
                 let what = if leader == own { "leading" } else { "following" };
                 let leaderless_ms = leaderless.as_millis() as u64;
-                tracing::info!(leader = place::of(leader), term, leaders, leaderless_ms, "{what}");
+                tracing::info!(
+                    leader = node_id::of(leader),
+                    term,
+                    leaders,
+                    leaderless_ms,
+                    "{what}"
+                );
             }
             Self::NoLeader { term, leaderless } => {
                 let leaderless_ms = leaderless.as_millis() as u64;

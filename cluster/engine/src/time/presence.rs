@@ -18,7 +18,7 @@ use std::time::Duration;
 
 use jam_proto::author::Author;
 use jam_proto::ids::{Origin, PersonId, RoomCode};
-use jam_proto::sync::lead::{Audience, Party, Reported};
+use jam_proto::sync::lead::{Audience, Delays, Reported};
 use jam_proto::time::Flicks;
 use jam_proto::wire::peer::v1::RoomListeners;
 use jam_proto::wire::v1::{Listener, ListenerReport};
@@ -362,7 +362,8 @@ impl Inner {
         let audience = cached.unwrap_or_else(|| {
             let rooms = self.rooms.values().take(SAMPLE_ROOMS);
             let each = SAMPLE_SITES / rooms.len().max(1);
-            let mut sites = Party::of_streams(rooms.clone().flat_map(|it| it.streams().take(each)));
+            let mut sites =
+                Delays::of_streams(rooms.clone().flat_map(|it| it.streams().take(each)));
             sites.extend(rooms.flat_map(|it| it.sample_edges(each)));
             (Audience::of_parties(sites), now)
         });

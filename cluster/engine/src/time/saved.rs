@@ -10,7 +10,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use jam_proto::convert;
-use jam_proto::sync::{Doubt, Succession};
+use jam_proto::sync::{ErrorBound, Succession};
 use jam_proto::time::SharedTime;
 use jam_world::{Disk, Open, write_and_sync};
 use serde::{Deserialize, Serialize};
@@ -140,7 +140,8 @@ pub struct Leaders {
 
 impl From<Succession> for Leaders {
     fn from(succession: Succession) -> Self {
-        let Succession { epoch, term, since, doubt: Doubt { bound_ns, drift_ppb } } = succession;
+        let Succession { epoch, term, since, error_bound: ErrorBound { bound_ns, drift_ppb } } =
+            succession;
         Self { epoch, term, since: since.0, bound_ns, drift_ppb }
     }
 }
@@ -148,7 +149,12 @@ impl From<Succession> for Leaders {
 impl From<Leaders> for Succession {
     fn from(leaders: Leaders) -> Self {
         let Leaders { epoch, term, since, bound_ns, drift_ppb } = leaders;
-        Self { epoch, term, since: SharedTime(since), doubt: Doubt::new(bound_ns, drift_ppb) }
+        Self {
+            epoch,
+            term,
+            since: SharedTime(since),
+            error_bound: ErrorBound::new(bound_ns, drift_ppb),
+        }
     }
 }
 

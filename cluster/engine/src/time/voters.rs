@@ -54,7 +54,7 @@ impl Voters {
         let running = others.zip(&mut readings).filter_map(|(voter, reading)| {
             Some((voter, reading.as_mut().filter(|reading| reading.continued)?))
         });
-        let best = running.min_by_key(|(_, reading)| reading.doubt.bound_ns);
+        let best = running.min_by_key(|(_, reading)| reading.error_bound.bound_ns);
         if let Some((voter, best)) = best {
             self.improve(voter, best).await;
         }
@@ -64,10 +64,13 @@ impl Voters {
 
     async fn improve(&self, voter: &Member, best: &mut Reading) {
         let deadline = Instant::now() + IMPROVE_TIMEOUT;
-        while IMPROVABLE_BOUND_NS.contains(&best.doubt.bound_ns) && Instant::now() < deadline {
+        while IMPROVABLE_BOUND_NS.contains(&best.error_bound.bound_ns) && Instant::now() < deadline
+        {
             sleep(RETRY_EVERY).await;
             let reading = self.read_one(voter, deadline).await;
-            *best = reading.filter(|it| it.doubt.bound_ns < best.doubt.bound_ns).unwrap_or(*best);
+            *best = reading
+                .filter(|it| it.error_bound.bound_ns < best.error_bound.bound_ns)
+                .unwrap_or(*best);
         }
     }
 
@@ -87,7 +90,7 @@ impl Voters {
                 let reading = self.exchange_with_retries(voter.id, &mut client).await;
                 let is_quicker = quickest
                     .as_ref()
-                    .is_none_or(|best| reading.doubt.bound_ns < best.doubt.bound_ns);
+                    .is_none_or(|best| reading.error_bound.bound_ns < best.error_bound.bound_ns);
                 if is_quicker {
                     quickest = Some(reading);
                 }

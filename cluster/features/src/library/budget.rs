@@ -99,7 +99,7 @@ impl Copies {
 
     /// Evicts the copies that exceed the budget, or else copies songs ahead.
     async fn round(&self, state: Shard, tried: &mut Tried) -> Result<(), ApiError> {
-        let node = self.leader.group.place();
+        let node = self.leader.group.node_id();
         let is_leader = self.leader.has(Needs::LeaseAndClock);
         let library = state.library();
         let has_source =

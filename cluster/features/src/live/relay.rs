@@ -117,7 +117,7 @@ impl Relay {
         // If the proposal is lost, the watchdog ends the station with this problem.
         self.report(room, stream, problem);
         let key = Key { room: room.clone(), stream };
-        self.propose(key.failure(problem, self.changes.group.read(Shard::level))).await;
+        self.propose(key.failure(problem)).await;
     }
 
     /// Waits for the chunks that a client asks for.

@@ -106,9 +106,8 @@ pub(super) fn imported(reader: &Reader) -> Vec<wire::RatedRow> {
 /// Describes a rated song or group, with what an import has recorded about it.
 fn row(reader: &Reader, ratings: &Ratings, subject: Subject) -> wire::RatedRow {
     let row = match subject {
-        Subject::Song(id) => Some(reader.song(id)),
-        Subject::Group(group) => Some(likes::row(reader, &Mark::Group(group))),
-        _ => None,
+        Subject::Song(id) => reader.song(id),
+        Subject::Group(group) => likes::row(reader, &Mark::Group(group)),
     };
     let imported = ratings.imported(subject).map(|record| wire::ImportedRecord {
         id: subject.to_string(),
@@ -120,7 +119,7 @@ fn row(reader: &Reader, ratings: &Ratings, subject: Subject) -> wire::RatedRow {
         played_unix: record.played_unix.into(),
         origins: ratings.origins(subject).to_vec(),
     });
-    wire::RatedRow { row, rating: ratings.rating(subject), imported }
+    wire::RatedRow { row: Some(row), rating: ratings.rating(subject), imported }
 }
 
 /// The subject that holds the rating of `id`. For a song, that may be another of its encodings.

@@ -11,7 +11,6 @@ use std::time::Duration;
 use jam_engine::time::leader_jobs::{Job, Leader, Needs};
 use jam_proto::phrase::Phrased;
 use jam_proto::plays::scrobbling::Scrobbler;
-use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::scrobble_outcome::Kind as Outcome;
 use jam_proto::wire::log::v1::scrobbling_change::Kind;
 use jam_proto::wire::log::v1::{Listen, ScrobbleOutcome, StoredScrobbler};

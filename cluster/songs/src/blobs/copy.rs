@@ -6,7 +6,7 @@ use std::time::Duration;
 use jam_engine::task::request;
 use jam_proto::error_code::{ErrorCode, never_sent};
 use jam_proto::ids::ContentHash;
-use jam_proto::place;
+use jam_proto::node_id;
 use jam_proto::wire::peer::v1::HoldRequest;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
@@ -72,7 +72,8 @@ impl Blobs {
 
         let header = (urgency == Urgency::Later).then_some(BACKGROUND_HEADER);
         let mut requests = JoinSet::new();
-        for node in members.into_iter().filter(|node| node.id != own && !place::is_edge(node.id)) {
+        for node in members.into_iter().filter(|node| node.id != own && !node_id::is_edge(node.id))
+        {
             // A learner fetches it in its own order, after the songs that it needs for its vote.
             if urgency == Urgency::Later && !node.voter {
                 continue;
@@ -95,9 +96,9 @@ impl Blobs {
                     holders.push(node.id);
                 }
                 Some(Ok((node, Err(status)))) => {
-                    tracing::warn!(node = place::of(node.id), song = %id, %status, "a node did not accept a copy");
+                    tracing::warn!(node = node_id::of(node.id), song = %id, %status, "a node did not accept a copy");
                     if node.voter && ErrorCode::of(&status) == Some(ErrorCode::DiskFull) {
-                        full_voter = Some(place::of(node.id));
+                        full_voter = Some(node_id::of(node.id));
                     }
                 }
                 Some(Err(error)) => tracing::error!(song = %id, %error, "copying to a node failed"),

@@ -112,7 +112,7 @@ impl Blobs {
         let blobs = self.clone();
         let measure = move || {
             if !has_hash(&file, &hash)? {
-                blobs.doubt(&hash);
+                blobs.report_corrupt(&hash);
                 return Err(SongError::NotHere(hash));
             }
             let bytes = file.len()?;

@@ -9,7 +9,7 @@ use futures_util::stream::{self, FuturesUnordered};
 use futures_util::{StreamExt, TryStreamExt};
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::ContentHash;
-use jam_proto::place;
+use jam_proto::node_id;
 use jam_proto::wire::v1::{DoubtRequest, FetchChunk, FetchRequest};
 use tokio::time::{Instant, sleep_until, timeout};
 use tonic::Streaming;
@@ -201,7 +201,7 @@ impl Blobs {
         for node in self.others() {
             match self.pull(&node, id, bytes, urgency, |_| ()).await {
                 Ok(()) => {
-                    tracing::info!(song = %id, node = place::of(node.id), "fetched a song that this node lacked");
+                    tracing::info!(song = %id, node = node_id::of(node.id), "fetched a song that this node lacked");
                     return Ok(());
                 }
                 Err(error @ SongError::DiskFull { .. }) => {
@@ -211,7 +211,7 @@ impl Blobs {
                     if !says_gone(&error) && !node.is_replaced {
                         failure.all_lack_it = false;
                     }
-                    tracing::debug!(song = %id, node = place::of(node.id), %error, "could not fetch a song")
+                    tracing::debug!(song = %id, node = node_id::of(node.id), %error, "could not fetch a song")
                 }
             }
         }
@@ -231,7 +231,7 @@ impl Blobs {
         self.cluster
             .members()
             .into_iter()
-            .filter(move |node| node.id != own && !place::is_edge(node.id))
+            .filter(move |node| node.id != own && !node_id::is_edge(node.id))
     }
 
     /// Records whether every source answered in this attempt that it does not have the file.
@@ -252,12 +252,12 @@ impl Blobs {
             match self.has_intact_copy(&node, id, bytes).await {
                 Ok(true) => {
                     self.remove_quarantined(id).await;
-                    tracing::warn!(song = %id, node = place::of(node.id), "removed a damaged copy to free space: another node has a good one");
+                    tracing::warn!(song = %id, node = node_id::of(node.id), "removed a damaged copy to free space: another node has a good one");
                     return;
                 }
                 Ok(false) => self.report_corrupt_copy(&node, id).await,
                 Err(error) => {
-                    tracing::debug!(song = %id, node = place::of(node.id), %error, "could not check another node's copy")
+                    tracing::debug!(song = %id, node = node_id::of(node.id), %error, "could not check another node's copy")
                 }
             }
         }
@@ -412,13 +412,13 @@ impl Blobs {
     /// Reports to a node that it sent corrupt bytes. If the report fails or times out, the node's
     /// own scrub finds them.
     async fn report_corrupt_copy(&self, node: &Neighbour, id: ContentHash) {
-        tracing::warn!(song = %id, node = place::of(node.id), "another node sent corrupt data for a song; notifying it");
+        tracing::warn!(song = %id, node = node_id::of(node.id), "another node sent corrupt data for a song; notifying it");
         let report = async {
             let request = signed(&*self.cluster, node.id, DoubtRequest { id: id.to_wire() })?;
             self.peers.to(node)?.doubt(request).await
         };
         if let Ok(Err(status)) = timeout(REPORT_TIMEOUT, report).await {
-            tracing::debug!(node = place::of(node.id), %status, "could not notify that node");
+            tracing::debug!(node = node_id::of(node.id), %status, "could not notify that node");
         }
     }
 

@@ -8,7 +8,7 @@ use std::time::Duration;
 use jam_engine::error::api_error::ApiError;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::ContentHash;
-use jam_proto::place;
+use jam_proto::node_id;
 use jam_proto::shard::Shard;
 use jam_proto::wire::peer::v1::songs_home_client::SongsHomeClient;
 use jam_proto::wire::peer::v1::songs_home_server::{SongsHome, SongsHomeServer};
@@ -149,7 +149,7 @@ impl Blobs {
 
 /// The error for a change of the setting that a node's problem prevents.
 pub(super) fn not_ready(node: u64, problem: &str) -> ApiError {
-    let node = place::of(node);
+    let node = node_id::of(node);
     ApiError::bad_request(format!(
         "`songs-home` was not changed, because of node {node}: {problem}"
     ))

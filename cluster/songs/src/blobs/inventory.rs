@@ -34,7 +34,7 @@ impl Blobs {
     /// The members that keep songs and will stay, including this node.
     pub fn keepers(&self) -> Vec<Neighbour> {
         let members = self.cluster.members().into_iter();
-        members.filter(|node| !node.is_replaced && !jam_proto::place::is_edge(node.id)).collect()
+        members.filter(|node| !node.is_replaced && !jam_proto::node_id::is_edge(node.id)).collect()
     }
 
     /// Brings a node's inventory up to date. Of the files in `check`, it then has only those that

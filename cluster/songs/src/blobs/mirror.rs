@@ -26,7 +26,7 @@ use std::time::SystemTime;
 use bytes::Bytes;
 use futures_util::stream::BoxStream;
 use jam_proto::ids::ContentHash;
-use jam_store::told as error_chain;
+use jam_store::describe as error_chain;
 
 pub use object::ObjectMirror;
 pub(super) use restore::Restored;

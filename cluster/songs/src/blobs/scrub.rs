@@ -58,7 +58,7 @@ struct SizeCheck {
 impl Blobs {
     /// Reports that this node has served corrupt bytes of a song. Returns whether its copy will be
     /// checked again.
-    pub fn doubt(&self, id: &ContentHash) -> bool {
+    pub fn report_corrupt(&self, id: &ContentHash) -> bool {
         let mut suspected = self.suspected();
         let is_accepted = self.store.held(id).is_some() && suspected.len() < SUSPECTED_MAX;
         if is_accepted && suspected.insert(*id) {

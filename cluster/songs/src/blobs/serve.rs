@@ -9,7 +9,7 @@ use bytes::Bytes;
 use futures_util::{Stream, TryStreamExt, stream};
 use jam_proto::ids::ContentHash;
 use jam_proto::limits::{CHUNK_BYTES_MAX, SONG_BYTES_MAX};
-use jam_proto::place;
+use jam_proto::node_id;
 use jam_proto::wire::peer::v1::blobs_server::{self, BlobsServer};
 use jam_proto::wire::peer::v1::{HoldProgress, HoldRequest};
 use jam_proto::wire::v1::{DoubtReply, DoubtRequest, FetchChunk, FetchRequest};
@@ -117,7 +117,7 @@ impl blobs_server::Blobs for ForPeers {
     async fn doubt(&self, request: Request<DoubtRequest>) -> Result<Response<DoubtReply>, Status> {
         self.blobs.cluster.admit(request.metadata())?;
         let id = ContentHash::from_wire(&request.get_ref().id).map_err(SongError::from)?;
-        self.blobs.doubt(&id);
+        self.blobs.report_corrupt(&id);
         Ok(Response::new(DoubtReply {}))
     }
 }
@@ -134,7 +134,7 @@ impl ForPeers {
         let members = self.blobs.cluster.members();
         let found = members.into_iter().find(|node| node.id == from);
         let no_member =
-            || SongError::Invalid(format!("node {} is not a member here", place::of(from)));
+            || SongError::Invalid(format!("node {} is not a member here", node_id::of(from)));
         Ok(CopyRequest { from: found.ok_or_else(no_member)?, id, bytes })
     }
 }
@@ -308,7 +308,7 @@ impl Song {
         let chunk = self.blobs.world.try_blocking(read).await;
 
         if chunk.is_err() {
-            self.blobs.doubt(&self.id);
+            self.blobs.report_corrupt(&self.id);
         }
         chunk
     }

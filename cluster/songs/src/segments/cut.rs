@@ -178,7 +178,7 @@ impl Segments {
 
     /// Reports a file as corrupt so that it is repaired, and returns the error for the client.
     fn suspect(&self, hash: ContentHash) -> SongError {
-        self.blobs.doubt(&hash);
+        self.blobs.report_corrupt(&hash);
         SongError::NotHere(hash)
     }
 }

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use futures_util::stream::{self, Empty};
 use jam_engine::net::prefix::RemoteAddress;
 use jam_engine::net::responses::{attach_pieces, framed, framed_all};
-use jam_engine::net::send_budget::Lines;
+use jam_engine::net::send_budget::SendBudgets;
 use jam_people::Requester;
 use jam_proto::ids::TrackId;
 use jam_proto::limits::REQUEST_BYTES_MAX;
@@ -32,20 +32,20 @@ const PIECE_BYTES: usize = 128 << 10;
 /// fetched.
 pub type Receipt = Arc<dyn Fn() -> Vec<u8> + Send + Sync>;
 
-/// The segment service, with its limits. `lines` holds the send budget of each connection.
+/// The segment service, with its limits. `send_budgets` holds the send budget of each connection.
 pub fn service(
     segments: Arc<Segments>,
     receipt: Receipt,
-    lines: Arc<Lines>,
+    send_budgets: Arc<SendBudgets>,
 ) -> SegmentsServer<impl segments_server::Segments> {
-    SegmentsServer::new(Service { segments, receipt, send_budgets: lines })
+    SegmentsServer::new(Service { segments, receipt, send_budgets })
         .max_decoding_message_size(REQUEST_BYTES_MAX)
 }
 
 struct Service {
     segments: Arc<Segments>,
     receipt: Receipt,
-    send_budgets: Arc<Lines>,
+    send_budgets: Arc<SendBudgets>,
 }
 
 #[tonic::async_trait]

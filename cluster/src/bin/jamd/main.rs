@@ -65,7 +65,7 @@ impl From<anyhow::Error> for Failure {
 
 fn main() -> ExitCode {
     #[cfg(feature = "planted")]
-    jam_proto::planted::Bug::plant_as_told();
+    jam_proto::planted::Bug::plant_from_env();
     allocator::give_back_early();
     system::run_main(start)
 }
@@ -156,7 +156,7 @@ fn check_settings(startup: &Startup, world: &World) -> anyhow::Result<()> {
         }
     }
 
-    println!("The settings of node {} are valid.", startup.config.place);
+    println!("The settings of node {} are valid.", startup.config.node_id);
     Ok(())
 }
 

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, bail, ensure};
 use clap::{Parser, Subcommand};
 use jam_cli::Program;
-use jam_engine::disk::identity::{Folder, place_of};
+use jam_engine::disk::identity::{Folder, node_id_of};
 use jam_engine::raft::compact::compact;
 use jam_people::claim::is_waiting;
 use jam_people::claim::{self, State};
@@ -64,7 +64,7 @@ pub fn run(program: &Program) -> ExitCode {
 /// Returns the node id of a data folder. Fails if another user owns the folder, because the node
 /// could not read the files that this process writes there.
 fn expect_own(world: &World, data: &Path) -> anyhow::Result<u64> {
-    let node_id = place_of(world.disk.as_ref(), data).with_context(|| {
+    let node_id = node_id_of(world.disk.as_ref(), data).with_context(|| {
         format!(
             "{} is not a data folder of a node; pass the --data that jamd runs with",
             data.display()

@@ -73,7 +73,7 @@ impl Inviter {
             // A node that has an id is forbidden for only one reason.
             let code = ErrorCode::of(&status);
             if code == Some(ErrorCode::Forbidden) && is_member {
-                return Err(Unfit::RemovedMachine { place: request.node }.into());
+                return Err(Unfit::RemovedMachine { node_id: request.node }.into());
             }
 
             let is_final = matches!(code, Some(ErrorCode::Forbidden | ErrorCode::Invalid));

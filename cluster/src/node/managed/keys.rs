@@ -225,7 +225,7 @@ fn roster_of(group: &Group) -> Roster {
     });
 
     // These are read last, so that they include all who joined before any of the removals.
-    roster.members = group.status().members.iter().map(|member| member.place).collect();
+    roster.members = group.status().members.iter().map(|member| member.node_id).collect();
     roster
 }
 

@@ -18,7 +18,7 @@ const HELLO: u16 = 5;
 #[derive(Clone, Default)]
 pub struct Received {
     /// The HTTP status, or the last settings of a Snapcast client.
-    pub told: Value,
+    pub reported: Value,
     /// Chunks that were not silent.
     pub loud: usize,
     pub is_closed: bool,
@@ -53,7 +53,7 @@ impl Player {
                 let Ok(_) = reader.read_exact(&mut body).await else { break };
                 seen.send_modify(|seen| match u16::from_le_bytes([head[0], head[1]]) {
                     SERVER_SETTINGS => {
-                        seen.told = serde_json::from_slice(&body[4..]).expect("JSON")
+                        seen.reported = serde_json::from_slice(&body[4..]).expect("JSON")
                     }
                     WIRE_CHUNK => seen.loud += usize::from(is_loud(&body[12..])),
                     _ => {}
@@ -73,8 +73,8 @@ impl Player {
         stream.write_all(request.as_bytes()).await.expect("it is sent");
         let mut status = [0; 12];
         stream.read_exact(&mut status).await.expect("a response");
-        let told = json!(String::from_utf8_lossy(&status[9..]));
-        let (seen, received) = watch::channel(Received { told, ..Received::default() });
+        let reported = json!(String::from_utf8_lossy(&status[9..]));
+        let (seen, received) = watch::channel(Received { reported, ..Received::default() });
         tokio::spawn(async move {
             let mut chunk = [0; 3840];
             while stream.read_exact(&mut chunk).await.is_ok() && !seen.is_closed() {

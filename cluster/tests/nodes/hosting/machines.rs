@@ -194,8 +194,8 @@ async fn friends_are_told_that_the_host_has_ended_the_party() {
     assert!(ann.notice("on_demand").await.contains("Music"));
     let reminder = ann.notice("machines_remain").await;
     assert!(reminder.contains("remove bob") && reminder.contains("remove cat"), "{reminder}");
-    let told = bob.notice("no_quorum").await;
-    assert!(told.contains("ann has ended the party"), "{told}");
+    let reported = bob.notice("no_quorum").await;
+    assert!(reported.contains("ann has ended the party"), "{reported}");
 }
 
 #[tokio::test]
@@ -283,8 +283,8 @@ async fn new_machines_take_over_the_accounts_of_lost_ones_only_on_an_operators_w
     bob.jam(&["cluster", "remove", "3"]);
     let cats_new = Home::new("cat");
     let (namesake, _) = cats_new.silent(&[&invite(&bob)]).await;
-    let told = cats_new.line(|line| line["kind"] == "locked_account").await;
-    assert!(told.to_string().contains("--account cat"), "{told}");
+    let reported = cats_new.line(|line| line["kind"] == "locked_account").await;
+    assert!(reported.to_string().contains("--account cat"), "{reported}");
     assert_eq!(cats_new.jam(&["whoami"])["name"], "cat 2");
 
     namesake.crash();

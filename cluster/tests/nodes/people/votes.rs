@@ -75,7 +75,7 @@ async fn a_watcher_without_a_level_gets_a_snapshot_instead_of_a_new_event() {
         match stream.message().await.expect("a message").and_then(|message| message.kind) {
             Some(Kind::Events(batch)) if gets_events => {
                 let event = Event::from_wire(&batch.events[0]).expect("an event");
-                known.fold(&event).expect("the next revision");
+                known.apply(&event).expect("the next revision");
             }
             Some(Kind::Snapshot(whole)) if !gets_events => {
                 known = Room::from_wire(&whole).expect("a room");

@@ -65,7 +65,7 @@ async fn a_request_whose_file_is_denied_holds_up_no_other_and_returns_by_itself(
     node.disk.set(Fault::None);
     until_states(&node, [Copied; 3]).await;
     let state = node.state();
-    let waiting = &state.stored_order(&room).expect("an order").requests;
+    let waiting = &state.orders().stored_order(&room).expect("an order").requests;
     assert!(waiting.iter().any(|row| row.item == Some(ItemId(2))));
 }
 

@@ -47,8 +47,8 @@ fn grow_and_shrink(step: u64) {
         tracks += 1;
         cluster.all_have(tracks as usize);
     };
-    for place in 2..=5 {
-        cluster.add(place, step);
+    for node_id in 2..=5 {
+        cluster.add(node_id, step);
         expect_work(&cluster);
     }
     while cluster.nodes.len() > 1 {
@@ -58,42 +58,43 @@ fn grow_and_shrink(step: u64) {
 }
 
 impl Cluster {
-    fn add(&mut self, place: u64, step: u64) {
-        let leader = self.propose_and_halt(Op::AddNode(AddNode { place, is_edge: false }), step);
-        let (peers, data) = (self.peers.clone(), self.data(place));
-        let joining = std::thread::spawn(move || start(place, peers, &data));
+    fn add(&mut self, node_id: u64, step: u64) {
+        let leader = self.propose_and_halt(Op::AddNode(AddNode { node_id, is_edge: false }), step);
+        let (peers, data) = (self.peers.clone(), self.data(node_id));
+        let joining = std::thread::spawn(move || start(node_id, peers, &data));
         let stands_a_loss = self.nodes.len() >= 3;
         self.kill_halted(leader, stands_a_loss);
-        self.nodes.insert(place, joining.join().expect("no panic").expect("it is waited for"));
+        self.nodes.insert(node_id, joining.join().expect("no panic").expect("it is waited for"));
         self.finish_change(leader, 0);
     }
 
     /// The removed node keeps running, and may be elected meanwhile.
     fn remove_one(&mut self, step: u64) {
         let leader = self.leader();
-        let (&place, node) = self.nodes.iter().find(|(it, _)| **it != leader).expect("a follower");
+        let (&node_id, node) =
+            self.nodes.iter().find(|(it, _)| **it != leader).expect("a follower");
         let op = Op::RemoveNode(RemoveNode {
-            place,
+            node_id,
             holder: node.group.status().id,
             staying: Vec::new(),
         });
         let leader = self.propose_and_halt(op, step);
         self.kill_halted(leader, self.nodes.len() >= 4);
-        self.finish_change(leader, place);
-        self.kill(place);
+        self.finish_change(leader, node_id);
+        self.kill(node_id);
     }
 
     /// Returns the node id of the leader, which will halt `step` entries later.
     fn propose_and_halt(&self, op: Op, step: u64) -> u64 {
-        let place = self.leader();
-        let Node { group, sink, runtime } = &self.nodes[&place];
+        let node_id = self.leader();
+        let Node { group, sink, runtime } = &self.nodes[&node_id];
         sink.halt_at.store(sink.applied.load(Ordering::SeqCst) + step, Ordering::SeqCst);
         let group = group.clone();
         runtime
             .as_ref()
             .expect("it runs")
             .spawn(async move { group.propose(op, CALL_TIMEOUT).await });
-        place
+        node_id
     }
 
     /// The leader is restarted at once only if the others have no majority without it.
@@ -110,18 +111,19 @@ impl Cluster {
     /// Waits until all but the node `gone` vote, and nobody else is a member. Then the node that
     /// was `killed` comes back.
     fn finish_change(&mut self, killed: u64, gone: u64) {
-        let places = self.nodes.keys().copied().chain([killed]).filter(|place| *place != gone);
-        let wanted: BTreeMap<u64, bool> = places.map(|place| (place, true)).collect();
+        let node_ids =
+            self.nodes.keys().copied().chain([killed]).filter(|node_id| *node_id != gone);
+        let wanted: BTreeMap<u64, bool> = node_ids.map(|node_id| (node_id, true)).collect();
         wait(&format!("the members {wanted:?}"), || {
             let members = self.nodes[&self.leader()].group.status().members;
-            let members = members.iter().map(|member| (member.place, member.voter));
+            let members = members.iter().map(|member| (member.node_id, member.voter));
             members.collect::<BTreeMap<_, _>>() == wanted
         });
         if !self.nodes.contains_key(&killed) {
             self.start([killed]).expect("it resumes");
         }
         wait("all to know it", || {
-            let mut staying = self.nodes.iter().filter(|(place, _)| **place != gone);
+            let mut staying = self.nodes.iter().filter(|(node_id, _)| **node_id != gone);
             let top = self.nodes[&self.leader()].group.status().applied;
             staying.all(|(_, node)| node.group.status().applied >= top)
         });

@@ -118,8 +118,9 @@ pub struct Cluster {
 }
 
 impl Cluster {
-    pub fn new(places: u64) -> Self {
-        let addresses = free_ports(places as usize).into_iter().map(|it| format!("127.0.0.1:{it}"));
+    pub fn new(node_ids: u64) -> Self {
+        let addresses =
+            free_ports(node_ids as usize).into_iter().map(|it| format!("127.0.0.1:{it}"));
         let peers = (1..).zip(addresses);
         Self {
             folder: tempfile::tempdir().expect("a folder"),
@@ -129,45 +130,45 @@ impl Cluster {
         }
     }
 
-    pub fn data(&self, place: u64) -> PathBuf {
-        self.folder.path().join(format!("n{place}"))
+    pub fn data(&self, node_id: u64) -> PathBuf {
+        self.folder.path().join(format!("n{node_id}"))
     }
 
-    /// Starts the nodes of `places` at the same time.
-    pub fn start(&mut self, places: impl IntoIterator<Item = u64>) -> Result<(), StartError> {
-        self.start_with(Levels::default(), places)
+    /// Starts the nodes of `node_ids` at the same time.
+    pub fn start(&mut self, node_ids: impl IntoIterator<Item = u64>) -> Result<(), StartError> {
+        self.start_with(Levels::default(), node_ids)
     }
 
     /// As `start`, with a build that knows these feature levels.
     pub fn start_with(
         &mut self,
         levels: Levels,
-        places: impl IntoIterator<Item = u64>,
+        node_ids: impl IntoIterator<Item = u64>,
     ) -> Result<(), StartError> {
-        let starting: Vec<_> = places
+        let starting: Vec<_> = node_ids
             .into_iter()
-            .map(|place| {
-                let (peers, data, timing) = (self.peers.clone(), self.data(place), self.timing);
+            .map(|node_id| {
+                let (peers, data, timing) = (self.peers.clone(), self.data(node_id), self.timing);
                 let options = Options { levels, timing, ..Options::default() };
-                (place, std::thread::spawn(move || start_with(options, place, peers, &data)))
+                (node_id, std::thread::spawn(move || start_with(options, node_id, peers, &data)))
             })
             .collect();
-        for (place, thread) in starting {
+        for (node_id, thread) in starting {
             let node = thread.join().expect("no panic")?;
-            self.nodes.insert(place, node);
+            self.nodes.insert(node_id, node);
         }
         Ok(())
     }
 
-    pub fn kill(&mut self, place: u64) {
-        self.nodes.remove(&place).expect("it runs");
+    pub fn kill(&mut self, node_id: u64) {
+        self.nodes.remove(&node_id).expect("it runs");
     }
 
     /// The node id of the leader, once it accepts proposals.
     pub fn leader(&self) -> u64 {
         let mut found = None;
         wait("a leader", || {
-            found = self.nodes.iter().find(|(_, node)| node.leads()).map(|(&place, _)| place);
+            found = self.nodes.iter().find(|(_, node)| node.leads()).map(|(&node_id, _)| node_id);
             found.is_some()
         });
         found.expect("waited for")
@@ -252,23 +253,23 @@ impl Default for Options {
     }
 }
 
-pub fn start(place: u64, peers: BTreeMap<u64, String>, data: &Path) -> Result<Node, StartError> {
-    start_with(Options::default(), place, peers, data)
+pub fn start(node_id: u64, peers: BTreeMap<u64, String>, data: &Path) -> Result<Node, StartError> {
+    start_with(Options::default(), node_id, peers, data)
 }
 
 pub fn start_with(
     options: Options,
-    place: u64,
+    node_id: u64,
     peers: BTreeMap<u64, String>,
     data: &Path,
 ) -> Result<Node, StartError> {
     let Options { listen, levels, timing, holds_songs } = options;
     let runtime =
         Builder::new_multi_thread().worker_threads(2).enable_all().build().expect("a runtime");
-    let address = peers[&place].clone();
+    let address = peers[&node_id].clone();
     let listen = listen.unwrap_or_else(|| address.clone());
     let config = GroupConfig {
-        place,
+        node_id,
         data: data.to_owned(),
         addresses: Addresses::one(address),
         peers,

@@ -89,9 +89,9 @@ fn chunk(body: &'static [u8]) -> SnapshotChunk {
 }
 
 impl Cluster {
-    /// The incarnation of the data folder of the node `place`.
-    fn incarnation(&self, place: u64) -> Id {
-        let text = std::fs::read_to_string(self.data(place).join("identity.json"));
+    /// The incarnation of the data folder of the node `node_id`.
+    fn incarnation(&self, node_id: u64) -> Id {
+        let text = std::fs::read_to_string(self.data(node_id).join("identity.json"));
         let identity: Identity =
             serde_json::from_str(&text.expect("a folder")).expect("an identity");
         identity.incarnation
@@ -106,7 +106,7 @@ impl Cluster {
         let address = self.peers[&to].clone();
         let way = Address::parse(&address).expect("an address");
         let addresses = Addresses::one(address);
-        let node = PeerNode { addresses, place: to, incarnation: self.incarnation(to).0 };
+        let node = PeerNode { addresses, node_id: to, incarnation: self.incarnation(to).0 };
         // Its connection lives on the callee's runtime.
         let client = callee
             .block_on(async { PeerClient::new(channel(&World::real(), &way, Options::default())) });
@@ -135,12 +135,12 @@ fn a_message_with_an_unreachable_term_is_refused() {
     cluster.register(0..3);
     let leader = cluster.leader();
     let before = cluster.nodes[&leader].group.status().term;
-    for place in 1..=3 {
-        let forger = cluster.forger(77, Id::random(), place);
+    for node_id in 1..=3 {
+        let forger = cluster.forger(77, Id::random(), node_id);
         for term in [before + TERMS_AHEAD_MAX + 1000, TERM_MAX, u64::MAX - 1, u64::MAX] {
             let (asks, leads) = (Vote::new(term, 77), Vote::new_committed(term, 77));
             let last = LogId::new(term.into(), 1);
-            cluster.nodes[&place].block_on(async {
+            cluster.nodes[&node_id].block_on(async {
                 let refused = Some(Code::InvalidArgument);
                 let mut request = VoteRequest::new(asks, Some(last));
                 request.leadership_transfer = true;
@@ -148,7 +148,7 @@ fn a_message_with_an_unreachable_term_is_refused() {
                 assert_eq!(code(forger.pre_vote(&request).await), refused);
                 assert_eq!(code(forger.append(&heartbeat(leads)).await), refused);
                 assert_eq!(code(forger.stream(&heartbeat(leads)).await), refused);
-                let transfer = TransferLeaderRequest::new(leads, place, None);
+                let transfer = TransferLeaderRequest::new(leads, node_id, None);
                 assert_eq!(code(forger.hand_over(&transfer).await), refused);
                 let head = snapshot_of(leads, LogId::new(term.into(), 1 << 20), 7);
                 assert_eq!(code(forger.install(&head, b"garbage").await), refused);
@@ -225,13 +225,13 @@ fn a_transfer_that_the_leader_did_not_ask_for_gets_no_vote() {
     let before = cluster.nodes[&leader].group.status();
     let from = leader % 3 + 1;
     let to = from % 3 + 1;
-    for place in [leader, to] {
-        let forger = cluster.forger(from, cluster.incarnation(from), place);
+    for node_id in [leader, to] {
+        let forger = cluster.forger(from, cluster.incarnation(from), node_id);
         let last = LogId::new(before.term.into(), 1 << 20);
         let mut request = VoteRequest::new(Vote::new(before.term + 1, from), Some(last));
         request.leadership_transfer = true;
-        let answer = cluster.nodes[&place].block_on(forger.vote(&request)).expect("an answer");
-        assert!(!answer.vote_granted, "node {place} gave its vote: {answer}");
+        let answer = cluster.nodes[&node_id].block_on(forger.vote(&request)).expect("an answer");
+        assert!(!answer.vote_granted, "node {node_id} gave its vote: {answer}");
     }
     let after = cluster.nodes[&leader].group.status();
     assert_eq!((after.term, after.leader), (before.term, before.leader));

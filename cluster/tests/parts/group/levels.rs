@@ -32,8 +32,8 @@ impl Cluster {
         leader.block_on(leader.group.raise_level(force))
     }
 
-    fn level(&self, place: u64) -> FeatureLevel {
-        self.nodes[&place].group.read(Shard::level)
+    fn level(&self, node_id: u64) -> FeatureLevel {
+        self.nodes[&node_id].group.read(Shard::level)
     }
 
     /// Starts three nodes of the earlier release, and stores some tracks.
@@ -55,7 +55,7 @@ impl Cluster {
     /// Waits until all running nodes serve, and checks the backup that one of them has made.
     fn all_serve_after_a_backup(&self) {
         wait("nodes that serve", || self.nodes.values().all(|node| node.group.serves()));
-        let folders = self.nodes.keys().map(|&place| self.data(place).join("backups"));
+        let folders = self.nodes.keys().map(|&node_id| self.data(node_id).join("backups"));
         let backups: Vec<_> = folders.flat_map(std::fs::read_dir).flatten().flatten().collect();
         assert!(!backups.is_empty());
 
@@ -66,14 +66,14 @@ impl Cluster {
         }
     }
 
-    fn state(&self, place: u64) -> (u64, ShardSnapshot) {
-        let group = &self.nodes[&place].group;
+    fn state(&self, node_id: u64) -> (u64, ShardSnapshot) {
+        let group = &self.nodes[&node_id].group;
         group.read(|shard| (group.status().applied, shard.to_wire()))
     }
 
     fn all_equal(&self) {
         wait("equal states on all nodes", || {
-            let states: Vec<_> = self.nodes.keys().map(|&place| self.state(place)).collect();
+            let states: Vec<_> = self.nodes.keys().map(|&node_id| self.state(node_id)).collect();
             states.windows(2).all(|pair| pair[0] == pair[1])
         });
     }
@@ -86,18 +86,21 @@ fn one_log_of_two_levels_gives_one_state_to_a_mixed_trio() {
     cluster.register(0..10);
     // The old build holds the level back, and so does a node that does not answer.
     let held = cluster.raise(false).expect_err("an old build is there");
-    let below = Held::Below { place: 3, allowed: OLD_LEVEL };
+    let below = Held::Below { node_id: 3, allowed: OLD_LEVEL };
     assert!(matches!(&held, RaiseError::Held(why) if *why == below), "{held}");
     assert!(cluster.raise(true).is_err(), "what answers can't be passed over");
     assert_eq!(cluster.level(1), OLD_LEVEL);
     cluster.kill(3);
     let held = cluster.raise(false).expect_err("nobody knows what runs there");
-    assert!(matches!(&held, RaiseError::Held(Held::Silent(places)) if places == &[3]), "{held}");
+    assert!(
+        matches!(&held, RaiseError::Held(Held::Silent(node_ids)) if node_ids == &[3]),
+        "{held}"
+    );
 
     // The node returns upgraded, and the level rises by itself. Half of the log has the old level.
     cluster.start([3]).expect("it resumes");
     wait("the new level on all nodes", || {
-        (1..=3).all(|place| cluster.level(place) == FeatureLevel::CURRENT)
+        (1..=3).all(|node_id| cluster.level(node_id) == FeatureLevel::CURRENT)
     });
     cluster.register(10..20);
     cluster.all_have(20);
@@ -129,9 +132,9 @@ fn a_cluster_that_is_held_below_the_floor_says_how_to_end_the_hold() {
     let mut cluster = Cluster::of_old_nodes();
     let leader = &cluster.nodes[&cluster.leader()];
     assert_eq!(leader.block_on(leader.group.hold_level(true)), Ok(OLD_LEVEL));
-    for place in 1..=3 {
-        cluster.kill(place);
-        cluster.start([place]).expect("it resumes");
+    for node_id in 1..=3 {
+        cluster.kill(node_id);
+        cluster.start([node_id]).expect("it resumes");
     }
 
     cluster.all_say("Run `jam cluster feature-level raise` to end the hold");
@@ -142,8 +145,8 @@ fn a_cluster_that_is_held_below_the_floor_says_how_to_end_the_hold() {
 #[test]
 fn a_cluster_below_the_floor_names_the_members_that_it_waits_for() {
     let mut cluster = Cluster::of_old_nodes();
-    for place in 1..=2 {
-        cluster.kill(place);
+    for node_id in 1..=2 {
+        cluster.kill(node_id);
     }
     cluster.start([1, 2]).expect("they resume");
     let old = cluster.nodes.remove(&3);
@@ -183,13 +186,13 @@ fn a_hold_outlasts_an_upgrade_and_its_leader_until_an_operator_raises_the_level(
     let newer = Levels { known: next, allowed: next };
     let mut cluster = Cluster::new(3);
     cluster.start(1..=3).expect("they form");
-    wait("the level", || (1..=3).all(|place| cluster.level(place) == now));
+    wait("the level", || (1..=3).all(|node_id| cluster.level(node_id) == now));
     let leader = &cluster.nodes[&cluster.leader()];
     assert_eq!(leader.block_on(leader.group.hold_level(true)), Ok(now));
-    for place in 1..=3 {
-        cluster.kill(place);
-        cluster.start_with(newer, [place]).expect("it resumes");
-        cluster.register(place as u32..place as u32 + 1);
+    for node_id in 1..=3 {
+        cluster.kill(node_id);
+        cluster.start_with(newer, [node_id]).expect("it resumes");
+        cluster.register(node_id as u32..node_id as u32 + 1);
     }
     // One node is downgraded, which a raise would have prevented. That node then holds the level
     // back.
@@ -197,7 +200,7 @@ fn a_hold_outlasts_an_upgrade_and_its_leader_until_an_operator_raises_the_level(
     cluster.start([3]).expect("the older build reads all");
     cluster.register(0..1);
     cluster.all_have(4);
-    assert!(matches!(cluster.raise(false), Err(RaiseError::Held(Held::Below { place: 3, .. }))));
+    assert!(matches!(cluster.raise(false), Err(RaiseError::Held(Held::Below { node_id: 3, .. }))));
     assert!(cluster.nodes[&3].group.read(Shard::is_level_held), "a refusal changes nothing");
     cluster.kill(3);
     cluster.start_with(newer, [3]).expect("it resumes");
@@ -211,7 +214,7 @@ fn the_level_rises_without_an_old_edge_which_then_stops() {
     let alone = [(1, cluster.peers[&1].clone())].into();
     cluster.nodes.insert(1, start(1, alone, &cluster.data(1)).expect("it founds"));
     wait("the level", || cluster.level(1) == FeatureLevel::CURRENT);
-    let (voter, add) = (&cluster.nodes[&1], Op::AddNode(AddNode { place: 2, is_edge: true }));
+    let (voter, add) = (&cluster.nodes[&1], Op::AddNode(AddNode { node_id: 2, is_edge: true }));
     voter.block_on(voter.group.propose(add, CALL_TIMEOUT)).expect("an id");
     cluster.start([2]).expect("the edge joins");
     wait("the log at the edge", || cluster.level(2) == FeatureLevel::CURRENT);
@@ -231,12 +234,12 @@ fn a_personal_machine_that_is_away_blocks_no_upgrade() {
     wait("this build's level", || (1..=3).all(|it| cluster.level(it) == FeatureLevel::CURRENT));
     cluster.kill(3);
     let next = FeatureLevel(FeatureLevel::CURRENT.0 + 1);
-    for place in [1, 2] {
-        cluster.kill(place);
+    for node_id in [1, 2] {
+        cluster.kill(node_id);
         let options =
             Options { levels: Levels { known: next, allowed: next }, ..Options::default() };
-        let node = start_with(options, place, cluster.peers.clone(), &cluster.data(place));
-        cluster.nodes.insert(place, node.expect("it resumes"));
+        let node = start_with(options, node_id, cluster.peers.clone(), &cluster.data(node_id));
+        cluster.nodes.insert(node_id, node.expect("it resumes"));
     }
     wait("a refusal", || cluster.raise(false) == Err(Held::Silent(vec![3]).into()));
     let away = Machine { node: 3, is_personal: true, is_away: true, ..Machine::default() };

@@ -23,10 +23,10 @@ use super::cluster::{Cluster, Options, TIMEOUT, register, start_with, wait};
 
 impl Cluster {
     /// Simulates the loss of a node's disk.
-    fn wipe(&mut self, place: u64) {
-        self.kill(place);
+    fn wipe(&mut self, node_id: u64) {
+        self.kill(node_id);
         wait("the folder", || {
-            std::fs::remove_dir_all(self.data(place)).is_ok() || !self.data(place).exists()
+            std::fs::remove_dir_all(self.data(node_id)).is_ok() || !self.data(node_id).exists()
         });
     }
 
@@ -42,8 +42,8 @@ impl Cluster {
 
     /// The leader's reply to a join request.
     fn join(&self, request: JoinRequest) -> Result<JoinReply, Status> {
-        let place = self.leader();
-        let (leader, address) = (&self.nodes[&place], &self.peers[&place]);
+        let node_id = self.leader();
+        let (leader, address) = (&self.nodes[&node_id], &self.peers[&node_id]);
         let cluster = leader.group.cluster_id().0.to_vec().into();
         let request = JoinRequest { cluster, ..request };
         leader.block_on(async {
@@ -52,9 +52,9 @@ impl Cluster {
         })
     }
 
-    fn incarnation_bytes(&self, place: u64) -> Vec<u8> {
-        let address = &self.peers[&place];
-        self.nodes[&place].block_on(async {
+    fn incarnation_bytes(&self, node_id: u64) -> Vec<u8> {
+        let address = &self.peers[&node_id];
+        self.nodes[&node_id].block_on(async {
             let mut peer = connect(address).await;
             let hello = peer.hello(HelloRequest::default()).await.expect("it answers");
             hello.into_inner().incarnation.to_vec()
@@ -80,7 +80,7 @@ async fn connect(address: &str) -> PeerClient<Channel> {
 fn joiner(node: u64, incarnation: &[u8]) -> JoinRequest {
     let incarnation = incarnation.to_vec().into();
     let (address, level) = ("127.0.0.1:1".into(), FeatureLevel::CURRENT.0);
-    JoinRequest { node, place: 3, incarnation, address, level, ..Default::default() }
+    JoinRequest { node, node_id: 3, incarnation, address, level, ..Default::default() }
 }
 
 #[test]
@@ -95,7 +95,7 @@ fn a_replacement_that_is_lost_before_it_votes_is_replaced_in_turn() {
     assert!(!reply.voter && !reply.waiting_for.is_empty(), "{reply:?}");
 
     let refusal = cluster.start([3]).expect_err("another folder has begun with that id");
-    assert!(matches!(refusal, StartError::Replaced { place: 3, .. }), "{refusal}");
+    assert!(matches!(refusal, StartError::Replaced { node_id: 3, .. }), "{refusal}");
     assert!(refusal.to_string().contains("cluster replace 3"), "{refusal}");
     let second = cluster.replace(3, first);
     assert!(second > first);

@@ -43,12 +43,12 @@ fn a_replaced_node_that_returns_with_its_old_disk_exits() {
             members.iter().any(|member| member.id == by && member.voter) && members.len() == 3
         })
     });
-    let replaced = Unfit::Replaced { node: 3, place: 3, by }.to_string();
+    let replaced = Unfit::Replaced { node: 3, node_id: 3, by }.to_string();
     assert_eq!(end_of(&cluster, &old), replaced);
 
     // If no peer answers, the node starts, and it exits once a peer does.
-    for place in 1..=3 {
-        cluster.kill(place);
+    for node_id in 1..=3 {
+        cluster.kill(node_id);
     }
     let returned = start_with(elsewhere(), 3, cluster.peers.clone(), &old).expect("nobody answers");
     cluster.start([1, 3]).expect("they resume");

@@ -56,8 +56,8 @@ async fn a_forgotten_song_is_removed_everywhere_and_can_be_added_again() {
         // Waits for the derived files too, because a file that arrives later is retained for a day.
         node.until("jam_songs_missing", 0).await;
     }
-    for place in 1..=3 {
-        nodes.restart(place, &mut three[place - 1]).await;
+    for node_id in 1..=3 {
+        nodes.restart(node_id, &mut three[node_id - 1]).await;
     }
     let gone = nodes.forget(id);
     assert!(gone.len() > 1);

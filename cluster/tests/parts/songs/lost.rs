@@ -49,8 +49,8 @@ async fn a_song_is_lost_once_every_node_reports_it_missing() {
 
     // The third node is replaced, so the others no longer wait for it.
     nodes.replace(3);
-    for place in [1, 2] {
-        nodes.restart(place, &mut two[place - 1]).await;
+    for node_id in [1, 2] {
+        nodes.restart(node_id, &mut two[node_id - 1]).await;
     }
     let track = nodes.registry.tracks.lock().expect("no panic")[&id].clone();
     two[0].blobs.want_all(&track);

@@ -14,7 +14,7 @@ use jam_api::services::songs;
 use jam_engine::disk::space::DiskRoom;
 use jam_engine::metrics::Page;
 use jam_engine::net::responses::put_in_place;
-use jam_engine::net::send_budget::Lines;
+use jam_engine::net::send_budget::SendBudgets;
 use jam_link::{Address, Options};
 use jam_media::{Manifest, SegmentDecoder};
 use jam_proto::ids::TrackId;
@@ -163,10 +163,11 @@ impl Nodes {
         let segments = Segments::new(&world, blobs.clone(), packs, 1 << 20);
         self.registry.nodes.lock().expect("no panic").push(blobs.clone());
 
-        let (lines, receipt) = (Arc::<Lines>::default(), Arc::new(|| RECEIPT.to_vec()));
-        let routes = Routes::new(songs::service(blobs.clone(), lines.clone()))
+        let (send_budgets, receipt) =
+            (Arc::<SendBudgets>::default(), Arc::new(|| RECEIPT.to_vec()));
+        let routes = Routes::new(songs::service(blobs.clone(), send_budgets.clone()))
             .add_service(peer_service(blobs.clone()))
-            .add_service(segments::service(segments, receipt, lines))
+            .add_service(segments::service(segments, receipt, send_budgets))
             .into_axum_router()
             .layer(map_response(put_in_place));
         let server = Server::builder()
@@ -311,7 +312,7 @@ impl Node {
         }
     }
 
-    pub async fn doubt(&self, id: TrackId) {
+    pub async fn report_corrupt(&self, id: TrackId) {
         let request = DoubtRequest { id: id.to_wire() };
         self.client.clone().doubt(request).await.expect("answers");
     }

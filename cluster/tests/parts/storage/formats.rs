@@ -35,11 +35,12 @@ fn recorded(name: &str, written: &[u8]) -> Vec<u8> {
 
 /// A joint membership, with a learner that has separate client and peer addresses.
 fn membership() -> Membership<u64, PeerNode> {
-    let node = |place, addresses| PeerNode { addresses, place, incarnation: [place as u8; 16] };
+    let node =
+        |node_id, addresses| PeerNode { addresses, node_id, incarnation: [node_id as u8; 16] };
     let nodes = BTreeMap::from([
         (1, node(1, Addresses::one("a:1".to_owned()))),
         (200, node(2, Addresses::one("b:1".to_owned()))),
-        (201, node(3, Addresses::told("c:1", "c:2"))),
+        (201, node(3, Addresses::advertised("c:1", "c:2"))),
     ]);
     Membership::new(vec![BTreeSet::from([1]), BTreeSet::from([1, 200])], nodes).expect("valid")
 }

@@ -54,7 +54,7 @@ struct LeaderReading {
 #[derive(Default)]
 pub struct Checker {
     tenures: BTreeMap<Reign, Tenure>,
-    told: Option<LeaderReading>,
+    reported: Option<LeaderReading>,
     stamp: SharedTime,
     pub statistics: Statistics,
     pub faults: Vec<String>,
@@ -120,7 +120,7 @@ impl Checker {
         let shared = last.at(true_ns);
         let mut far = Vec::new();
         for (of, earlier) in self.tenures.range((reign.0, 0)..reign) {
-            let bound_ns = last.succession.doubt_from(&earlier.succession, shared).bound_ns;
+            let bound_ns = last.succession.error_bound_from(&earlier.succession, shared).bound_ns;
             let (error_ns, bound_ns) =
                 (earlier.error_ns(shared, true_ns), bound_ns.saturating_add(ROUNDING_NS));
             self.statistics.sums.bound(error_ns, bound_ns);
@@ -143,9 +143,9 @@ impl Checker {
     }
 
     /// Checks a clock reading of a leader that holds its lease.
-    pub fn told(&mut self, reign: Reign, shared: SharedTime, true_ns: i64) {
-        self.statistics.told += 1;
-        let last = self.told.replace(LeaderReading { reign, shared });
+    pub fn reported(&mut self, reign: Reign, shared: SharedTime, true_ns: i64) {
+        self.statistics.reported += 1;
+        let last = self.reported.replace(LeaderReading { reign, shared });
         if let Some(last) = last.filter(|last| last.reign.0 == reign.0 && last.shared > shared) {
             let back_ns = last.shared.since(shared).as_nanos();
             self.fault(true_ns, format!("{reign:?} tells {back_ns} ns less than {:?}", last.reign));

@@ -154,7 +154,7 @@ impl Site {
         let reply = self.nodes[target].replies(received_ns);
         if reply.leads {
             let said = SharedTime(reply.received);
-            self.checker.told((reply.epoch, reply.term), said, now_ns);
+            self.checker.reported((reply.epoch, reply.term), said, now_ns);
         }
 
         let back_ns = left_ns + self.paths[host][target].back.delay_ns(left_ns);

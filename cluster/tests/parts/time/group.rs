@@ -160,7 +160,7 @@ impl Site {
         }
         let sent_raw_ns = self.nodes[node].clock.raw_ns();
         self.set_now(there_ns);
-        let reply = self.nodes[other].clock.told();
+        let reply = self.nodes[other].clock.reported();
         self.set_now(back_ns);
         let back_raw_ns = self.nodes[node].clock.raw_ns();
         self.set_now(now_ns);
@@ -283,7 +283,7 @@ impl Site {
         let this = &self.nodes[node];
         if this.leased && this.clock.leads_in() == Some(self.group.term) {
             let (epoch, now) = (this.clock.epoch(), this.clock.now());
-            self.checker.told((epoch, self.group.term), now, self.now_ns);
+            self.checker.reported((epoch, self.group.term), now, self.now_ns);
             self.applies(None, now);
         }
     }

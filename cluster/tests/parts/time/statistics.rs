@@ -112,7 +112,7 @@ impl fmt::Display for Coverage {
 pub struct Statistics {
     pub simulated_ns: i64,
     /// The number of clock readings by leaders, including stamps.
-    pub told: u64,
+    pub reported: u64,
     pub stamps: u64,
     pub restarts: u64,
     pub pauses: u64,
@@ -156,7 +156,7 @@ impl Statistics {
     /// Adds the statistics of another seed.
     pub fn add(&mut self, other: &Self) {
         self.simulated_ns += other.simulated_ns;
-        self.told += other.told;
+        self.reported += other.reported;
         self.stamps += other.stamps;
         self.restarts += other.restarts;
         self.pauses += other.pauses;
@@ -184,7 +184,7 @@ impl fmt::Display for Statistics {
              ({} with another node's time), {} began an epoch, {} coarse steps",
             self.simulated_ns / 1_000_000_000,
             self.stamps,
-            self.told,
+            self.reported,
             self.restarts,
             self.pauses,
             self.stood_still,

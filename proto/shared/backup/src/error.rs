@@ -35,7 +35,7 @@ pub enum Flaw {
     #[error("there is no backup; check the URL")]
     Absent,
     /// The store is unreachable, or refuses the request.
-    #[error("the store can't be used; check that it exists, its credentials and the network ({})", jam_store::told(.0))]
+    #[error("the store can't be used; check that it exists, its credentials and the network ({})", jam_store::describe(.0))]
     Store(#[from] object_store::Error),
     /// Reading or writing failed.
     #[error(transparent)]

@@ -62,3 +62,27 @@ fn is_readable_at(source: &Source, node: u64) -> bool {
     let is_gone = source.is_dropped || source.is_forgotten || source.is_restored;
     source.node == node && source.is_online && !is_gone
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_readable_folder_of_the_same_machine_replaces_a_copy() {
+        let own = Source { node: 1, is_online: true, ..Source::default() };
+        assert!(is_readable_at(&own, 1));
+
+        let changes: [fn(&mut Source); 5] = [
+            |source| source.node = 2,
+            |source| source.is_online = false,
+            |source| source.is_dropped = true,
+            |source| source.is_forgotten = true,
+            |source| source.is_restored = true,
+        ];
+        for change in changes {
+            let mut source = own.clone();
+            change(&mut source);
+            assert!(!is_readable_at(&source, 1), "{source:?}");
+        }
+    }
+}

@@ -118,7 +118,7 @@ impl Authority {
         lifetime: Duration,
         now: SystemTime,
     ) -> Result<Issued, NotMade> {
-        let name = NodeName { cluster: self.cluster.clone(), place: node_id };
+        let name = NodeName { cluster: self.cluster.clone(), node_id };
         let mut params =
             common_params(format!("Jam node {node_id} of {}", self.cluster), now, lifetime);
         params.subject_alt_names = CertificateParams::new(hosts)?.subject_alt_names;
@@ -179,7 +179,7 @@ mod tests {
         let parse = |at| Pair::parse(made.certificate.as_bytes(), made.key.as_bytes(), at);
         let pair = parse(now).expect("a pair");
         assert_eq!(pair.contents.hosts, hosts);
-        let name = NodeName::judge(&home(), &pair.contents.uris).expect("a node");
+        let name = NodeName::validate(&home(), &pair.contents.uris).expect("a node");
         assert_eq!(name.to_string(), "jam://home/node/3");
         assert!(parse(now + 9 * DAY).is_ok());
         assert!(matches!(parse(now + 11 * DAY), Err(Unusable::Expired(_))));

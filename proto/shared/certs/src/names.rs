@@ -3,7 +3,7 @@
 use std::fmt;
 use std::str::FromStr;
 
-use jam_proto::limits::PLACE_MAX;
+use jam_proto::limits::NODE_ID_MAX;
 
 use crate::Contents;
 
@@ -58,7 +58,7 @@ pub struct NodeName {
     /// The cluster's name: `--cluster-name`.
     pub cluster: ClusterName,
     /// The node id: `--id`.
-    pub place: u64,
+    pub node_id: u64,
 }
 
 /// Why a certificate does not belong to a node of this cluster.
@@ -82,7 +82,7 @@ impl NodeName {
     ///
     /// # Errors
     /// If the URIs don't name exactly one node of `cluster`.
-    pub fn judge(cluster: &ClusterName, uris: &[String]) -> Result<Self, WrongName> {
+    pub fn validate(cluster: &ClusterName, uris: &[String]) -> Result<Self, WrongName> {
         let mut names = uris.iter().filter(|uri| uri.starts_with(SCHEME));
         let name = match (names.next(), names.next()) {
             (Some(uri), None) => Self::parse(uri).ok_or(WrongName::NoNode)?,
@@ -96,23 +96,23 @@ impl NodeName {
         Ok(name)
     }
 
-    /// The node that a certificate names. The certificate must already have passed [`Self::judge`].
+    /// The node that a certificate names. The certificate must already have passed [`Self::validate`].
     pub fn named_by(contents: &Contents) -> Option<Self> {
         contents.uris.iter().find_map(|uri| Self::parse(uri))
     }
 
     fn parse(uri: &str) -> Option<Self> {
         let (cluster, node_id) = uri.strip_prefix(SCHEME)?.split_once("/node/")?;
-        let name = Self { cluster: cluster.parse().ok()?, place: node_id.parse().ok()? };
+        let name = Self { cluster: cluster.parse().ok()?, node_id: node_id.parse().ok()? };
         // Each node has one spelling, so `03` and `+3` are refused.
         let is_canonical = name.to_string() == uri;
-        ((1..=PLACE_MAX).contains(&name.place) && is_canonical).then_some(name)
+        ((1..=NODE_ID_MAX).contains(&name.node_id) && is_canonical).then_some(name)
     }
 }
 
 impl fmt::Display for NodeName {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(out, "{SCHEME}{}/node/{}", self.cluster, self.place)
+        write!(out, "{SCHEME}{}/node/{}", self.cluster, self.node_id)
     }
 }
 
@@ -143,8 +143,8 @@ mod tests {
             (&["jam://home/node/1", "jam://home/else"], Err("several nodes")),
         ] {
             let uris: Vec<String> = uris.iter().map(|uri| (*uri).to_owned()).collect();
-            match (NodeName::judge(&home, &uris), expected) {
-                (Ok(name), Ok(node_id)) => assert_eq!(name.place, node_id, "{uris:?}"),
+            match (NodeName::validate(&home, &uris), expected) {
+                (Ok(name), Ok(node_id)) => assert_eq!(name.node_id, node_id, "{uris:?}"),
                 (Err(error), Err(text)) => assert!(error.to_string().contains(text), "{error}"),
                 (result, _) => panic!("{uris:?}: {result:?}"),
             }

@@ -26,7 +26,7 @@ pub struct Store {
 }
 
 /// Formats an error and its chain of sources as one line.
-pub fn told(error: &dyn std::error::Error) -> String {
+pub fn describe(error: &dyn std::error::Error) -> String {
     let mut line = error.to_string();
     let mut source = error.source();
     while let Some(error) = source {

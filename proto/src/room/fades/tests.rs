@@ -99,7 +99,7 @@ fn event_of(room: &Room, edit: Edit, at: SharedTime) -> Option<EventKind> {
         Edit::Crossfade(secs) => Command::Configure(Setting::Crossfade(secs)),
     };
 
-    room.judge(&command, &Author::from("ann"), song, at).ok()?
+    room.validate(&command, &Author::from("ann"), song, at).ok()?
 }
 
 /// What is heard at `time`, apart from when it is due to end.

@@ -180,7 +180,7 @@ impl GuestAccess {
         }
     }
 
-    fn to_wire(&self) -> Vec<log::StoredParty> {
+    fn to_wire(&self) -> Vec<log::StoredGuestAccess> {
         let arrival = |(guest, arrival): (&PersonId, &Arrival)| log::StoredArrival {
             guest: guest.to_wire(),
             revision: arrival.revision.0,
@@ -192,7 +192,7 @@ impl GuestAccess {
             revision: revision.0,
         };
 
-        let rooms = self.0.iter().map(|(code, guests)| log::StoredParty {
+        let rooms = self.0.iter().map(|(code, guests)| log::StoredGuestAccess {
             room: code.to_string(),
             open_sources: guests.open.iter().map(|id| id.0).collect(),
             arrivals: guests.arrivals.iter().map(arrival).collect(),
@@ -201,7 +201,7 @@ impl GuestAccess {
         rooms.collect()
     }
 
-    fn from_wire(wire: &[log::StoredParty]) -> Result<Self, Malformed> {
+    fn from_wire(wire: &[log::StoredGuestAccess]) -> Result<Self, Malformed> {
         let mut rooms = Self::default();
         for stored in wire {
             let mut guests = RoomGuests::default();

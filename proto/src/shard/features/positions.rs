@@ -283,7 +283,7 @@ fn resume(
     // The room refuses the seek if the entry is no longer current, and then there is nothing to do.
     let seek = Command::Seek { entry, position };
     let song_to_enqueue = None;
-    let kind = room.judge(&seek, &by, song_to_enqueue, times.effective_in(room)).ok()??;
+    let kind = room.validate(&seek, &by, song_to_enqueue, times.effective_in(room)).ok()??;
     let event = cx.append(&code, kind, &by, times);
     Some((code, event))
 }

@@ -77,7 +77,7 @@ pub(in crate::shard) fn set_regions(
     if !sender.operates {
         return Err(Denial::NeedsOperator.into());
     }
-    let regions = Regions::parse_phrased(&set.regions)?;
+    let regions = Regions::parse(&set.regions)?;
 
     if set.source != 0 {
         let (id, source) = cx.expect_source(set.source)?;

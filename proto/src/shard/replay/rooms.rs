@@ -22,16 +22,16 @@ rules! {
 
     /// Play, Pause and Skip had to name the current entry. Later, one vote of two people still
     /// skipped a song.
-    fn judge(
+    fn validate(
         room: &Room,
         command: &Command,
         by: &Author,
         song: Option<Arc<Song>>,
         at: SharedTime,
     ) -> Result<Option<EventKind>, Rejection> {
-        ..HEARD => judge_for_current_entry(room, command, by, song, at),
-        ..LISTS => room.judge(&with_one_vote_of_two(command), by, song, at),
-        _ => room.judge(command, by, song, at),
+        ..HEARD => validate_for_current_entry(room, command, by, song, at),
+        ..LISTS => room.validate(&with_one_vote_of_two(command), by, song, at),
+        _ => room.validate(command, by, song, at),
     }
 
     /// Only guests were limited, by the role of their invite.
@@ -90,7 +90,7 @@ rules! {
     }
 }
 
-fn judge_for_current_entry(
+fn validate_for_current_entry(
     room: &Room,
     command: &Command,
     by: &Author,
@@ -105,7 +105,7 @@ fn judge_for_current_entry(
         }
         _ => {}
     }
-    room.judge(command, by, song, at)
+    room.validate(command, by, song, at)
 }
 
 /// Two people needed as many votes as one person does.

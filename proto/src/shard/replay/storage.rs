@@ -4,8 +4,8 @@ use crate::author::Author;
 use crate::convert::{self, Malformed, within_range};
 use crate::event::Entry;
 use crate::ids::{Origin, SessionId};
+use crate::node_id;
 use crate::phrase::Phrase;
-use crate::place;
 use crate::replay::rules;
 use crate::shard::lifetimes::Lifetimes;
 use crate::shard::sessions::{Session, Sessions};
@@ -45,9 +45,9 @@ rules! {
 
     /// Raft ids were consecutive, and then contained only the node id.
     fn id_for_role(node_id: u64, lowest: u64, is_edge: bool) -> u64 {
-        ..PLACED => lowest,
-        ..LIBRARY => place::id_for(node_id, lowest),
-        _ => place::id_for_role(node_id, lowest, is_edge),
+        ..ENCODED_IDS => lowest,
+        ..LIBRARY => node_id::id_for(node_id, lowest),
+        _ => node_id::id_for_role(node_id, lowest, is_edge),
     }
 
     /// Tags could have any length.

@@ -55,7 +55,9 @@ impl RoomEditor<'_> {
             Command::Member { person, change } => {
                 Ok(room.validate_member(person, *change, self.core.settings.cap(Cap::Members))?)
             }
-            command => self.rules.rooms.judge(room, command, user, song, times.effective_in(room)),
+            command => {
+                self.rules.rooms.validate(room, command, user, song, times.effective_in(room))
+            }
         };
 
         // Live sound has the first claim on a command, then an order, and then the plain queue.
@@ -124,7 +126,7 @@ impl RoomEditor<'_> {
         let room = self.core.room(code).ok_or_else(|| Rejection::RoomUnknown(code.clone()))?;
         let next = matches!(position, Position::Next);
         let command = Command::Enqueue { track: song.track, next, title: String::new() };
-        let validated = room.judge(&command, by, Some(song), times.effective_in(room))?;
+        let validated = room.validate(&command, by, Some(song), times.effective_in(room))?;
         let Some(EventKind::Enqueued { entry, before }) = validated else {
             unreachable!("an enqueue that is not refused makes an entry")
         };

@@ -93,7 +93,7 @@ fn the_host_of_a_joined_machine_is_an_operator_until_that_is_removed() {
     cluster.grant(Anonymous, Kind::Register(admit(SAM, SAM, "Sam", 20)));
     assert_eq!(cluster.change(by(OPERATOR), demote(SAM)), Err(Denial::HostsMachine));
 
-    cluster.apply(Op::RemoveNode(RemoveNode { place: 2, holder: 2, staying: vec![1] }));
+    cluster.apply(Op::RemoveNode(RemoveNode { node_id: 2, holder: 2, staying: vec![1] }));
     assert_eq!(cluster.change(by(OPERATOR), promote(SAM)), Err(Denial::AccountLocked));
 }
 

@@ -92,7 +92,7 @@ impl Cluster {
             applied.events.iter().filter(|(code, _)| *code == room()).flat_map(|(_, events)| events)
         {
             match &mut self.folded {
-                Some(room) => room.fold(event).expect("it is the next one"),
+                Some(room) => room.apply(event).expect("it is the next one"),
                 none => *none = Room::begin(event),
             }
         }

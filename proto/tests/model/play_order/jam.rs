@@ -115,7 +115,7 @@ impl Jam {
                 self.added.push(song_of_track(entry.track));
             }
             match &mut self.listener {
-                Some(room) => room.fold(event).expect("events come in order"),
+                Some(room) => room.apply(event).expect("events come in order"),
                 none => *none = Room::begin(event),
             }
         }

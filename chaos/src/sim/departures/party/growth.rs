@@ -53,7 +53,8 @@ pub(in crate::sim) fn simulate(seed: u64) -> Result<String> {
         growth.queue_random_song(FOUNDER)?;
     }
     let took = growth.party.elapsed() - joined_at;
-    let deferred = founder_state(&growth.party).deferred().count();
+    let state = founder_state(&growth.party);
+    let deferred = state.deferred_tracks().iter(state.core()).count();
     ensure!(deferred > 0, "the new machines waited for the whole library");
 
     for machine in ALL.into_iter().cycle().take(LATER_REQUESTS) {
@@ -65,7 +66,8 @@ pub(in crate::sim) fn simulate(seed: u64) -> Result<String> {
     growth.queue_from_library(2, "library".to_owned())?;
     let Growth { mut party, library, .. } = growth;
     party.wait_until("all confirmations", |party| {
-        founder_state(party).deferred().next().is_none()
+        let state = founder_state(party);
+        state.deferred_tracks().iter(state.core()).next().is_none()
     })?;
 
     party.songs.extend(library);

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use jam_listener::error::Failure;
-use jam_listener::net::connection::ask_as_stranger;
+use jam_listener::net::connection::ask_unauthenticated;
 use jam_listener::options::Options;
 use jam_listener::print::text;
 use jam_proto::error_code::ErrorCode;
@@ -35,9 +35,10 @@ pub(crate) async fn run(typed: &Options, device: Option<String>) -> Result<(), F
         next: token.0.to_vec(),
         ..Default::default()
     };
-    let refreshing = ask_as_stranger(&dialer, options.servers()?, options.deadline, async |node| {
-        node.auth().refresh(request.clone()).await
-    });
+    let refreshing =
+        ask_unauthenticated(&dialer, options.servers()?, options.deadline, async |node| {
+            node.auth().refresh(request.clone()).await
+        });
     let reply = refreshing.await?;
 
     let person = save_login(options, token, reply, LoginAs::Account)?;
@@ -53,9 +54,10 @@ async fn wait_for_approval(options: &Options, request: &DeviceLoginRequest) -> R
     let mut shown = String::new();
 
     while Instant::now() < deadline {
-        let reply = ask_as_stranger(&dialer, options.servers()?, options.deadline, async |node| {
-            DeviceLoginClient::new(node.unsigned()).poll(request.clone()).await
-        });
+        let reply =
+            ask_unauthenticated(&dialer, options.servers()?, options.deadline, async |node| {
+                DeviceLoginClient::new(node.unsigned()).poll(request.clone()).await
+            });
         let reply = reply.await?;
         if reply.is_approved {
             return Ok(());

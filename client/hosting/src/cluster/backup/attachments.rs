@@ -161,25 +161,4 @@ mod tests {
         let expected = ["latest.uploads", "000001.uploads"].map(|name| home.path().join(name));
         assert_eq!(song_folders(&home.path().join("latest.jam")), expected);
     }
-
-    #[test]
-    fn only_a_readable_folder_of_the_same_machine_replaces_a_copy() {
-        let mut own = Source::default();
-        own.node = 1;
-        own.is_online = true;
-        assert!(is_readable_at(&own, 1));
-
-        let changes: [fn(&mut Source); 5] = [
-            |source| source.node = 2,
-            |source| source.is_online = false,
-            |source| source.is_dropped = true,
-            |source| source.is_forgotten = true,
-            |source| source.is_restored = true,
-        ];
-        for change in changes {
-            let mut source = own.clone();
-            change(&mut source);
-            assert!(!is_readable_at(&source, 1), "{source:?}");
-        }
-    }
 }

@@ -10,7 +10,7 @@ use clap::Args;
 use jam_certs::ClusterName;
 use jam_cli::time_span;
 use jam_link::Address;
-use jam_proto::limits::PLACE_MAX;
+use jam_proto::limits::NODE_ID_MAX;
 
 /// What certificates are made.
 #[derive(Args, Debug, Clone)]
@@ -45,9 +45,9 @@ impl FromStr for NodeHosts {
         for item in text.split(',').map(str::trim).filter(|item| !item.is_empty()) {
             let (id, address) =
                 item.split_once('=').ok_or_else(|| format!("'{item}' must look like 1=host1"))?;
-            let id = id.trim().parse().ok().filter(|id| (1..=PLACE_MAX).contains(id));
-            let id =
-                id.ok_or_else(|| format!("'{item}' must begin with a node id, 1 to {PLACE_MAX}"))?;
+            let id = id.trim().parse().ok().filter(|id| (1..=NODE_ID_MAX).contains(id));
+            let id = id
+                .ok_or_else(|| format!("'{item}' must begin with a node id, 1 to {NODE_ID_MAX}"))?;
             nodes.entry(id).or_default().push(host(address.trim())?);
         }
 

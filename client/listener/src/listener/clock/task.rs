@@ -13,7 +13,7 @@ use std::time::Duration;
 use jam_audio::clocks::{differ, slept_ns};
 use jam_audio::{ClockStanding, ClockView};
 use jam_link::Address;
-use jam_proto::place;
+use jam_proto::node_id;
 use jam_proto::sync::clock_follower::{
     Burst, ClockFollower, LeaderChange, LinkId, ProbePolicy, Published,
 };
@@ -145,7 +145,7 @@ impl ClockTask {
                 self.ignore_foreign_node(&address)
             }
             Ok(Burst { last, .. })
-                if place::is_edge(last.node)
+                if node_id::is_edge(last.node)
                     && (last.epoch == 0 || last.error_bound_ns == i64::MAX) =>
             {
                 self.miss(link, &address, "it does not know the time".to_owned());
@@ -190,7 +190,7 @@ impl ClockTask {
 
         // The clock follower treats the chosen edge as the leader, and no reply from another node
         // deposes it.
-        if place::is_edge(last.node) && self.choice.edge.as_ref() == Some(address) {
+        if node_id::is_edge(last.node) && self.choice.edge.as_ref() == Some(address) {
             last.leads = true;
             if let Some(news) = self.edge_time.observe(last, raw_ns) {
                 self.config.reporter.tell(news);
@@ -246,7 +246,7 @@ impl ClockTask {
             LeaderChange::Lost(node) => [node; 2],
             LeaderChange::HandedOver { from, to, .. } => [from, to],
         };
-        if !nodes.into_iter().any(place::is_edge) {
+        if !nodes.into_iter().any(node_id::is_edge) {
             self.config.reporter.tell(change.into());
         }
     }
@@ -268,7 +268,7 @@ impl ClockTask {
 
         if let Some(mut published) = self.follower.publish(raw_ns, sounding) {
             let mut leader = Some(published.source.node);
-            if place::is_edge(published.source.node) {
+            if node_id::is_edge(published.source.node) {
                 leader = self.edge_time.leader;
                 published.bound_ns =
                     published.bound_ns.saturating_add(self.edge_time.bound_ns(raw_ns));

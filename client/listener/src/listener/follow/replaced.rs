@@ -46,7 +46,7 @@ mod tests {
     fn after(room: &Room, kinds: impl IntoIterator<Item = EventKind>) -> Room {
         let mut room = room.clone();
         for kind in kinds {
-            room.fold(&event(room.revision().0 + 1, kind)).expect("it follows");
+            room.apply(&event(room.revision().0 + 1, kind)).expect("it follows");
         }
         room
     }

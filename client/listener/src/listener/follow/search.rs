@@ -7,7 +7,7 @@ use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use jam_link::{ATTEMPT_DELAY, Address, KeepAlive, Options};
 use jam_proto::error_code::ErrorKind;
-use jam_proto::place;
+use jam_proto::node_id;
 use jam_proto::wire::v1 as wire;
 use jam_proto::wire::v1::rooms_client::RoomsClient;
 use jam_proto::wire::v1::watch_message::Kind;
@@ -160,7 +160,7 @@ impl Search {
             return Err(Ended::Lost("the node does not say which cluster it belongs to".into()));
         };
         let wanted_cluster = &self.request.cluster_id;
-        let node = place::of(hello.node);
+        let node = node_id::of(hello.node);
         if !wanted_cluster.is_empty() && *wanted_cluster != hello.cluster_id {
             let why = format!("node {node} belongs to another cluster than the room");
             return Err(Ended::Lost(why));

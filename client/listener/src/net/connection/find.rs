@@ -7,13 +7,13 @@ use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use jam_link::{Address, NoAnswer};
 use jam_proto::error_code::ErrorKind;
+use jam_proto::node_id;
 use jam_proto::wire::v1::{ClusterStatusReply, ClusterStatusRequest};
 use tokio::time::{Instant, sleep, sleep_until, timeout, timeout_at};
 
 use super::{Dialer, NodeClient};
 use crate::error::Failure;
 use crate::error::call_error::{CallError, USE_HTTPS, is_not_http2};
-use crate::net::node_id;
 
 /// How long a node may take to report the cluster's status. It needs no other node for that, but
 /// may be far away.
@@ -216,7 +216,7 @@ async fn probe(dialer: &Dialer, address: &Address) -> Result<Answer, ProbeError>
 /// its clients.
 async fn to_leader(dialer: &Dialer, first: Answer, until: Instant) -> Answer {
     let status = &first.status;
-    let is_at_edge = jam_proto::place::is_edge(status.answered_by) && takes_clients(status);
+    let is_at_edge = jam_proto::node_id::is_edge(status.answered_by) && takes_clients(status);
     if is_at_edge || status.leader == status.answered_by {
         return first;
     }

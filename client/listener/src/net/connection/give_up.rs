@@ -1,11 +1,11 @@
 //! The error of a request whose deadline has passed.
 
 use jam_proto::error_code::ErrorCode;
+use jam_proto::node_id;
 use jam_proto::wire::v1::ClusterStatusReply;
 
 use crate::error::Failure;
 use crate::error::call_error::CallError;
-use crate::net::node_id;
 
 const TRY_AGAIN: &str = "; try again";
 

@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use jam_link::{Address, NoAnswer, first_success};
-use jam_proto::place;
+use jam_proto::node_id;
 use jam_proto::wire::v1::{ClusterStatusReply, ClusterStatusRequest, TimeReply};
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout};
@@ -73,7 +73,7 @@ impl NodeDirectory {
 
         let Some(first) = self.all().first().cloned() else { return };
         let id = ranking.ids.get(&first).copied().unwrap_or(status.answered_by);
-        if place::is_edge(id) {
+        if node_id::is_edge(id) {
             ranking.ids.insert(first.clone(), id);
             ranking.entry = Some(first);
         }
@@ -88,7 +88,7 @@ impl NodeDirectory {
             }
         }
         ranking.ids.insert(source.clone(), reply.node);
-        if place::is_edge(reply.node) && self.all().first() == Some(source) {
+        if node_id::is_edge(reply.node) && self.all().first() == Some(source) {
             ranking.entry.get_or_insert_with(|| source.clone());
         }
 

@@ -19,7 +19,7 @@ const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Makes a call as an unauthenticated client (a "stranger"). Asks the servers in turn, until one
 /// answers or `patience` has passed. `op` must be idempotent.
-pub async fn ask_as_stranger<T>(
+pub async fn ask_unauthenticated<T>(
     dialer: &Dialer,
     mut servers: Vec<Address>,
     patience: Duration,
@@ -122,7 +122,8 @@ mod tests {
             busy.metadata_mut().insert("jam-wait-ms", 500.into());
             Err(busy)
         };
-        let asked = ask_as_stranger(&dialer, servers.into(), Duration::from_secs(10), log_in).await;
+        let asked =
+            ask_unauthenticated(&dialer, servers.into(), Duration::from_secs(10), log_in).await;
         assert!(asked.is_ok(), "{asked:?}");
     }
 
@@ -135,7 +136,7 @@ mod tests {
             sleep(ATTEMPT_TIMEOUT + Duration::from_secs(2)).await;
             Ok(Response::new(()))
         };
-        let asked = ask_as_stranger(&dialer, servers, Duration::from_secs(20), log_in).await;
+        let asked = ask_unauthenticated(&dialer, servers, Duration::from_secs(20), log_in).await;
         assert!(asked.is_ok(), "{asked:?}");
     }
 }

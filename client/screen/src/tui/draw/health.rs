@@ -2,7 +2,7 @@
 //! cluster did.
 
 use jam_listener::print::text;
-use jam_proto::place;
+use jam_proto::node_id;
 use ratatui::layout::Rect;
 use ratatui::style::Style;
 use ratatui::symbols::Marker;
@@ -46,7 +46,7 @@ pub(super) fn draw(canvas: &mut Canvas, model: &Model, mut area: Rect) {
     let status = &model.snapshot.status;
 
     let clock = model.snapshot.clock.as_ref();
-    let node = clock.and_then(|clock| clock.leader).map(place::of);
+    let node = clock.and_then(|clock| clock.leader).map(node_id::of);
     let leader = match node.zip(clock) {
         Some((node, clock)) if in_detail => {
             format!("node {node} leads in term {}, epoch {}", clock.term, clock.epoch)
@@ -87,8 +87,8 @@ fn nodes(canvas: &mut Canvas, model: &Model, area: &mut Rect, has_headings: bool
 
     for Node { status: node, round_trip } in &model.health.nodes {
         let is_followed =
-            model.snapshot.followed.is_some_and(|followed| followed.node == place::of(node.id));
-        let role = if place::is_edge(node.id) { "edge" } else { node.role.as_str() };
+            model.snapshot.followed.is_some_and(|followed| followed.node == node_id::of(node.id));
+        let role = if node_id::is_edge(node.id) { "edge" } else { node.role.as_str() };
         let cells = [
             node.place.to_string(),
             if node.alive { text::clean(role) } else { "down".to_owned() },

@@ -19,7 +19,7 @@ fn announce(scene: &mut Scene) {
     let revision = Revision(scene.room.revision().0 + 1);
     let kind = EventKind::Enqueued { entry, before: None };
     let event = Event { revision, stamp: SharedTime(0), effective_at: SharedTime(0), by, kind };
-    scene.room.fold(&event).expect("it is the next one");
+    scene.room.apply(&event).expect("it is the next one");
     scene.deliver(event);
 }
 

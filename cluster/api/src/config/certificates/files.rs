@@ -89,7 +89,7 @@ impl Files {
     pub(super) fn set_loaded(&self, loaded: Vec<LoadedCertificate>) {
         let first_expiry = loaded.iter().map(|certificate| certificate.contents.expires_unix).min();
         let until = first_expiry.map_or_else(String::new, day);
-        tracing::info!(door = self.port, until, "loaded a certificate");
+        tracing::info!(port = self.port, until, "loaded a certificate");
 
         let state = &mut *lock(&self.state);
         state.loaded = loaded;
@@ -129,7 +129,7 @@ impl Files {
     fn log_unusable(&self, error: &anyhow::Error) {
         let reason = format!("{error:#}");
         tracing::error!(
-            door = self.port,
+            port = self.port,
             reason,
             "a new certificate can't be used; keeping the previous one"
         );
@@ -155,13 +155,13 @@ impl Files {
         let until = day(self.now_unix() + left_secs);
         if has_expired {
             tracing::error!(
-                door = self.port,
+                port = self.port,
                 kind,
                 until,
                 "a certificate has expired, and others refuse it; renew it"
             );
         } else {
-            tracing::warn!(door = self.port, kind, until, "a certificate expires soon; renew it");
+            tracing::warn!(port = self.port, kind, until, "a certificate expires soon; renew it");
         }
     }
 

@@ -51,7 +51,7 @@ async fn evicted_connections_do_not_pile_up() {
     let mut held = Vec::new();
     let mut open = JoinSet::new();
     let mut most = 0;
-    for number in 0..5 * STRANGERS_MAX {
+    for number in 0..5 * UNAUTHENTICATED_MAX {
         // Shares apply only while another client is active.
         if number % 100 == 0 {
             bystander.task(async {}).await;
@@ -70,7 +70,7 @@ async fn evicted_connections_do_not_pile_up() {
     }
 
     // One connection is accepted per millisecond, after a small burst.
-    let bound = STRANGERS_MAX + EVICTION_TIMEOUT.as_millis() as usize;
+    let bound = UNAUTHENTICATED_MAX + EVICTION_TIMEOUT.as_millis() as usize;
     assert!(most <= bound + 64, "{most} were open");
     assert!(most >= bound - 256, "the flood must outrun its share, but only {most} were open");
 }

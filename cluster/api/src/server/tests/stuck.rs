@@ -14,7 +14,7 @@ use super::*;
 const HANG_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Responds to `/who` with the client's address, and to any other path with an endless body.
-async fn respond(budgets: Arc<Lines>, request: Request) -> Response {
+async fn respond(budgets: Arc<SendBudgets>, request: Request) -> Response {
     let peer = request.extensions().get::<RemoteAddress>().map(|remote| remote.0);
     if request.uri().path() == "/who" {
         return format!("{peer:?}").into_response();
@@ -28,9 +28,9 @@ async fn respond(budgets: Arc<Lines>, request: Request) -> Response {
 }
 
 /// Starts a server. Returns its address, its send budgets, and the sender that stops it.
-pub async fn start_server(rules: Rules) -> (SocketAddr, Arc<Lines>, watch::Sender<bool>) {
+pub async fn start_server(rules: Rules) -> (SocketAddr, Arc<SendBudgets>, watch::Sender<bool>) {
     let world = World::real();
-    let budgets = Arc::<Lines>::default();
+    let budgets = Arc::<SendBudgets>::default();
     let free = std::net::TcpListener::bind("127.0.0.1:0");
     let at = free.and_then(|free| free.local_addr()).expect("a port");
     let listener = world.net.listen(at).await.expect("listens");
@@ -45,7 +45,7 @@ pub async fn start_server(rules: Rules) -> (SocketAddr, Arc<Lines>, watch::Sende
 
 /// Waits until a response has been ended as stuck. It passes a time far in the future, so that the
 /// timeout need not elapse.
-async fn end_stuck(budgets: &Lines) {
+async fn end_stuck(budgets: &SendBudgets) {
     while budgets.end_stuck(Instant::now() + HANG_TIMEOUT) == 0 {
         tokio::task::yield_now().await;
     }

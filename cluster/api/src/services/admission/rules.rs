@@ -107,7 +107,7 @@ pub fn authorize(serves: Serves, rule: PeerRule, facts: RequestFacts) -> Result<
     if serves == Serves::NODES {
         // A joining node has no certificate yet. The service checks the credential in its request.
         if call.rights == Rights::JoiningNode && rule == PeerRule::Certificate {
-            return Ok(Who::Stranger);
+            return Ok(Who::Unauthenticated);
         }
         return authorize_node(rule, facts).map(|()| Who::Node).map_err(ApiError::PeerToken);
     }
@@ -123,7 +123,7 @@ pub fn authorize(serves: Serves, rule: PeerRule, facts: RequestFacts) -> Result<
     }
     let is_client = facts.has_token || facts.has_login;
     if is_public {
-        return Ok(if is_client { Who::Client } else { Who::Stranger });
+        return Ok(if is_client { Who::Client } else { Who::Unauthenticated });
     }
 
     if is_node_call {

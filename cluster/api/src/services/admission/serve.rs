@@ -7,7 +7,7 @@ use axum::extract::Request;
 use axum::response::{IntoResponse, Response};
 use http::{HeaderMap, HeaderValue, Method, StatusCode, header};
 use jam_engine::error::api_error::ApiError;
-use jam_engine::net::credential::CERTIFIED_PLACE_KEY;
+use jam_engine::net::credential::CERTIFIED_NODE_ID_KEY;
 use jam_link::TOKEN_TAKEN_HEADER;
 use jam_proto::people::rights::Principal;
 use jam_proto::phrase::Phrased;
@@ -41,14 +41,16 @@ pub(super) async fn admit_and_serve<F: Future<Output = Response>>(
     set_certified_node_id(request.headers_mut(), &caller);
 
     let (who, admitted) = match origin_check {
-        Err((status, message)) => (Who::Stranger, Err(text_response(status, message))),
+        Err((status, message)) => (Who::Unauthenticated, Err(text_response(status, message))),
         // A browser sends a preflight request without its token, to ask whether it may send one.
-        Ok(()) if request.method() == Method::OPTIONS => (Who::Stranger, Err(origins::preflight())),
+        Ok(()) if request.method() == Method::OPTIONS => {
+            (Who::Unauthenticated, Err(origins::preflight()))
+        }
         Ok(()) => match admission.authorize(&request, &call, &caller) {
             Ok((who, credential)) => (who, Ok(credential)),
             // No login would help, and it is no secret which paths a node serves.
-            Err(_) if is_unknown_page => (Who::Stranger, Err(not_found())),
-            Err(refusal) => (Who::Stranger, Err(admission.refuse(refusal, is_grpc))),
+            Err(_) if is_unknown_page => (Who::Unauthenticated, Err(not_found())),
+            Err(refusal) => (Who::Unauthenticated, Err(admission.refuse(refusal, is_grpc))),
         },
     };
 
@@ -111,9 +113,9 @@ pub(super) async fn admit_and_serve<F: Future<Output = Response>>(
 /// Puts the node id from the caller's certificate into the headers. A value that the caller has
 /// sent itself is removed, because services trust this header.
 fn set_certified_node_id(headers: &mut HeaderMap, caller: &Caller) {
-    headers.remove(CERTIFIED_PLACE_KEY);
+    headers.remove(CERTIFIED_NODE_ID_KEY);
     if let Some(node) = &caller.node {
-        headers.insert(CERTIFIED_PLACE_KEY, node.place.into());
+        headers.insert(CERTIFIED_NODE_ID_KEY, node.node_id.into());
     }
 }
 

@@ -45,7 +45,7 @@ fn outcome(
     let who = match (path.starts_with(PEER_PATHS), token) {
         (true, _) => Who::Node,
         (false, true) => Who::Client,
-        (false, false) => Who::Stranger,
+        (false, false) => Who::Unauthenticated,
     };
     verdict.map_or_else(
         |refusal| refusal.code().to_string(),

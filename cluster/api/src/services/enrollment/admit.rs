@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use jam_engine::error::api_error::ApiError;
 use jam_proto::level::FeatureLevel;
-use jam_proto::limits::PLACE_MAX;
+use jam_proto::limits::NODE_ID_MAX;
 use jam_proto::shard::{Outcome, Shard};
 use jam_proto::wire::log::v1::MachineKey;
 use jam_proto::wire::log::v1::log_entry::Op;
@@ -121,7 +121,7 @@ impl EnrollmentService {
         self.cluster.forwarder.catch_up(LOG_TIMEOUT).await?;
         let has_control = |shard: &Shard| {
             let maker = ledger.makers.get(&invite);
-            !shard.is_removed(group.place()) && maker.is_none_or(|maker| maker.has_control(shard))
+            !shard.is_removed(group.node_id()) && maker.is_none_or(|maker| maker.has_control(shard))
         };
         if !group.read(has_control) {
             let message = "the join token has ended with the login or the machine that made it; get a new one with `jam cluster invite`";
@@ -152,7 +152,7 @@ impl EnrollmentService {
             self.cluster.group.read(is_unknown)
                 && ledger.nodes.values().all(|known| known.id != *id)
         };
-        (FOUNDER + 1..=PLACE_MAX).find(is_unused).ok_or_else(|| {
+        (FOUNDER + 1..=NODE_ID_MAX).find(is_unused).ok_or_else(|| {
             invalid("this cluster has used all node ids; restore a backup and start it with `jamd --found`")
         })
     }
@@ -198,7 +198,10 @@ impl EnrollmentService {
         let group = &self.cluster.group;
         let members = group.status().members.into_iter().filter(|member| !member.is_edge());
         members
-            .map(|member| EnrolledPeer { node: member.place, address: group.peer_address(&member) })
+            .map(|member| EnrolledPeer {
+                node: member.node_id,
+                address: group.peer_address(&member),
+            })
             .collect()
     }
 }

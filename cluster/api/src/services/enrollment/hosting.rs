@@ -22,7 +22,7 @@ impl EnrollmentService {
         let hosted = self.issuer()?.hosted().await?;
         let hosted = hosted.ok_or_else(|| invalid("`jam host` does not run this node"))?;
         let hosting = Hosting {
-            node: group.place(),
+            node: group.node_id(),
             person: hosted.person,
             device: request.device,
             room: hosted.room,
@@ -35,7 +35,7 @@ impl EnrollmentService {
             forwarder.propose(Op::SetHosting(hosting), LOG_TIMEOUT).await?;
             forwarder.catch_up(LOG_TIMEOUT).await?;
         }
-        Ok(RecordHostingReply { is_host: group.read(Shard::host_machine) == Some(group.place()) })
+        Ok(RecordHostingReply { is_host: group.read(Shard::host_machine) == Some(group.node_id()) })
     }
 }
 

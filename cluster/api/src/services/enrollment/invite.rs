@@ -38,7 +38,7 @@ impl EnrollmentService {
         }
 
         let group = &self.cluster.group;
-        if group.read(|shard| shard.is_removed(group.place())) {
+        if group.read(|shard| shard.is_removed(group.node_id())) {
             return Err(invalid("this machine was removed; ask one that is in the cluster"));
         }
 
@@ -64,7 +64,7 @@ impl EnrollmentService {
     /// The founder's peer address, unless it is this node or was removed.
     fn other_founder(&self) -> Option<String> {
         let group = &self.cluster.group;
-        if group.place() == FOUNDER || group.read(|shard| shard.is_removed(FOUNDER)) {
+        if group.node_id() == FOUNDER || group.read(|shard| shard.is_removed(FOUNDER)) {
             return None;
         }
         self.address_of(FOUNDER)
@@ -72,7 +72,7 @@ impl EnrollmentService {
 
     fn address_of(&self, node: u64) -> Option<String> {
         let group = &self.cluster.group;
-        let member = group.status().members.into_iter().find(|member| member.place == node)?;
+        let member = group.status().members.into_iter().find(|member| member.node_id == node)?;
         Some(group.peer_address(&member))
     }
 
@@ -98,7 +98,7 @@ impl EnrollmentService {
         let group = &self.cluster.group;
         let issuer = self.issuer()?;
         let authority = await_authority(issuer).await?;
-        let address = self.address_of(group.place());
+        let address = self.address_of(group.node_id());
         let address = address.ok_or_else(|| unavailable("this node is still joining"))?;
         let token = JoinToken {
             founder: peers::parse(&address)?,
@@ -117,7 +117,7 @@ impl EnrollmentService {
 
         let own_room = issuer.hosted().await?.map(|hosted| hosted.room);
         let recorded = |shard: &Shard| party_room(shard).map(ToString::to_string);
-        let room = match group.place() {
+        let room = match group.node_id() {
             FOUNDER => own_room,
             _ => group.read(recorded).or(own_room),
         };

@@ -16,7 +16,7 @@ impl EnrollmentService {
     /// longer counts for this machine. Runs for as long as the node does.
     pub async fn record_own_key(self) {
         let group = &self.cluster.group;
-        let node = group.place();
+        let node = group.node_id();
         let Ok(issuer) = self.issuer() else { return pending().await };
 
         let mut idle_backoff = IdleBackoff::default();

@@ -187,14 +187,14 @@ impl Rebalancer {
         }
 
         let machines = join_all(queries).await;
-        Survey { own: self.group.place(), machines, voter_sets }
+        Survey { own: self.group.node_id(), machines, voter_sets }
     }
 
     /// The members other than edges, ordered by node id.
     fn members(&self) -> Vec<Member> {
         let mut members = self.group.status().members;
         members.retain(|member| !member.is_edge());
-        members.sort_by_key(|member| member.place);
+        members.sort_by_key(|member| member.node_id);
         members
     }
 
@@ -207,19 +207,26 @@ impl Rebalancer {
     fn candidate(&self, member: &Member) -> Candidate {
         self.group.read(|shard| {
             let record = shard.machine(member.id).cloned().unwrap_or_default();
-            let name =
-                if record.name.is_empty() { format!("node {}", member.place) } else { record.name };
+            let name = if record.name.is_empty() {
+                format!("node {}", member.node_id)
+            } else {
+                record.name
+            };
             Candidate {
                 raft_id: member.id,
-                node: member.place,
+                node: member.node_id,
                 name,
                 is_voter: member.voter,
                 is_personal: record.is_personal,
-                is_hosts: shard.host_machine() == Some(member.place),
-                needs_founder: member.place != FOUNDER && shard.machine_key(member.place).is_none(),
+                is_hosts: shard.host_machine() == Some(member.node_id),
+                needs_founder: member.node_id != FOUNDER
+                    && shard.machine_key(member.node_id).is_none(),
                 is_off_duty: shard.is_off_duty(member.id) || shard.is_superseded(member.id),
                 ends_party: record.ends_party,
-                has_music: shard.library().sources().any(|(_, source)| source.node == member.place),
+                has_music: shard
+                    .library()
+                    .sources()
+                    .any(|(_, source)| source.node == member.node_id),
                 report: None,
             }
         })

@@ -9,7 +9,7 @@ use http::StatusCode;
 use jam_engine::group::drain::Intake;
 use jam_engine::group::shard::{Group, GroupStatus};
 use jam_engine::raft::contact::Contact;
-use jam_proto::place;
+use jam_proto::node_id;
 
 use super::{Pages, text_response};
 use crate::server::Who;
@@ -49,7 +49,7 @@ pub(super) async fn ready(
 
     let verbose =
         query.is_some_and(|query| query.split('&').any(|item| item.starts_with("verbose")));
-    let is_unauthenticated = who.is_some_and(|Extension(who)| who == Who::Stranger);
+    let is_unauthenticated = who.is_some_and(|Extension(who)| who == Who::Unauthenticated);
     let mut text = String::new();
     if verbose && !is_unauthenticated {
         for check in &checks {
@@ -61,9 +61,9 @@ pub(super) async fn ready(
         }
         text += &format!(
             "node {} term {} leader {} applied {} epoch {epoch} clock_bound_ns {}\n",
-            pages.group.place(),
+            pages.group.node_id(),
             status.term,
-            status.leader.map_or(0, place::of),
+            status.leader.map_or(0, node_id::of),
             status.applied,
             pages.clock.error_bound_ns(),
         );

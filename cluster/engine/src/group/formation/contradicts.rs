@@ -20,10 +20,11 @@ impl Local {
             statuses.wait_for(|status| status.members.iter().any(|it| it.id == status.id)).await;
         // An error means that the group has ended.
         let Ok(mut members) = known.map(|status| status.members.clone()) else { return };
-        members.retain(|member| !member.is_edge() || config.peers.contains_key(&member.place));
-        let members = members.into_iter().map(|member| (member.place, member.addresses)).collect();
-        let GroupConfig { place, addresses, peers, .. } = &config;
-        for sentence in contradictions(*place, addresses, peers, &members) {
+        members.retain(|member| !member.is_edge() || config.peers.contains_key(&member.node_id));
+        let members =
+            members.into_iter().map(|member| (member.node_id, member.addresses)).collect();
+        let GroupConfig { node_id, addresses, peers, .. } = &config;
+        for sentence in contradictions(*node_id, addresses, peers, &members) {
             tracing::warn!("{sentence}");
         }
     }
@@ -40,10 +41,10 @@ fn silent(
     peers: &BTreeMap<u64, String>,
     answers: &BTreeMap<u64, Result<HelloReply, String>>,
 ) -> String {
-    let silent = answers.iter().filter_map(|(place, answer)| {
+    let silent = answers.iter().filter_map(|(node_id, answer)| {
         let why = answer.as_ref().err()?;
-        let address = peers.get(place)?;
-        Some(format!("node {place} at {address}: {why}"))
+        let address = peers.get(node_id)?;
+        Some(format!("node {node_id} at {address}: {why}"))
     });
     silent.collect::<Vec<_>>().join("; ")
 }
@@ -51,14 +52,14 @@ fn silent(
 /// Returns a warning for each address that differs. `members` maps node ids to the addresses in the
 /// membership.
 fn contradictions(
-    own_place: u64,
+    own_node_id: u64,
     own: &Addresses,
     peers: &BTreeMap<u64, String>,
     members: &BTreeMap<u64, Addresses>,
 ) -> Vec<String> {
     let mut sentences = Vec::new();
-    for (place, member) in members {
-        if *place == own_place {
+    for (node_id, member) in members {
+        if *node_id == own_node_id {
             if member != own {
                 sentences.push(format!(
                     "the cluster knows this node at {member}, but it was started at {own}: it will notify the leader; until there is \
@@ -68,23 +69,23 @@ fn contradictions(
             continue;
         }
 
-        match peers.get(place) {
+        match peers.get(node_id) {
             Some(address) if *address != member.peers => sentences.push(format!(
-                "--peers says that node {place} is at {address}, but the cluster knows it at {}, where this node calls it: if node \
-                 {place} has not moved, correct --peers; if it has, this node tries {address} while no majority answers",
+                "--peers says that node {node_id} is at {address}, but the cluster knows it at {}, where this node calls it: if node \
+                 {node_id} has not moved, correct --peers; if it has, this node tries {address} while no majority answers",
                 member.peers
             )),
             Some(_) => {}
             None => sentences.push(format!(
-                "--peers does not name node {place}, which is a member of the cluster at {}",
+                "--peers does not name node {node_id}, which is a member of the cluster at {}",
                 member.peers
             )),
         }
     }
 
-    let non_members = peers.keys().filter(|place| !members.contains_key(place));
-    sentences.extend(non_members.map(|place| {
-        format!("--peers names node {place}, which is not a member of the cluster: it is ignored")
+    let non_members = peers.keys().filter(|node_id| !members.contains_key(node_id));
+    sentences.extend(non_members.map(|node_id| {
+        format!("--peers names node {node_id}, which is not a member of the cluster: it is ignored")
     }));
     sentences
 }
@@ -109,7 +110,7 @@ mod tests {
     fn each_difference_gives_a_warning() {
         let members = BTreeMap::from([(1, at("a:1")), (2, at("b:1")), (3, at("c:1"))]);
         let peers = |list: &[(u64, &str)]| -> BTreeMap<u64, String> {
-            list.iter().map(|(place, address)| (*place, address.to_string())).collect()
+            list.iter().map(|(node_id, address)| (*node_id, address.to_string())).collect()
         };
         let same = peers(&[(1, "a:1"), (2, "b:1"), (3, "c:1")]);
         assert_eq!(contradictions(1, &at("a:1"), &same, &members), [""; 0]);

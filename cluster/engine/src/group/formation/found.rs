@@ -28,15 +28,18 @@ impl Local {
     ) -> Result<BTreeMap<u64, PeerNode>, StartError> {
         let mut members = BTreeMap::new();
         let own_addresses = self.config.addresses.clone();
-        let member = |place, addresses, incarnation: Id| PeerNode {
+        let member = |node_id, addresses, incarnation: Id| PeerNode {
             addresses,
-            place,
+            node_id,
             incarnation: incarnation.0,
         };
-        members.insert(own.place, member(own.place, own_addresses, own.incarnation));
-        for (place, address) in self.others() {
-            let (incarnation, clients) = self.adopt(own, place, address).await?;
-            members.insert(place, member(place, Addresses::told(&clients, address), incarnation));
+        members.insert(own.node_id, member(own.node_id, own_addresses, own.incarnation));
+        for (node_id, address) in self.others() {
+            let (incarnation, clients) = self.adopt(own, node_id, address).await?;
+            members.insert(
+                node_id,
+                member(node_id, Addresses::advertised(&clients, address), incarnation),
+            );
         }
         Ok(members)
     }
@@ -45,11 +48,11 @@ impl Local {
     async fn adopt(
         &self,
         own: &Identity,
-        place: u64,
+        node_id: u64,
         address: &str,
     ) -> Result<(Id, String), StartError> {
         let cluster = own.cluster.map(|id| id.0.to_vec().into()).unwrap_or_default();
-        let request = AdoptRequest { cluster, place, founder: own.place };
+        let request = AdoptRequest { cluster, node_id, founder: own.node_id };
 
         loop {
             let attempt = async {
@@ -61,22 +64,22 @@ impl Local {
                 Ok(Ok(reply)) => {
                     let reply = reply.into_inner();
                     let incarnation = Id::from_wire(&reply.incarnation).ok_or_else(|| {
-                        StartError::CantForm(format!("node {place} has no incarnation"))
+                        StartError::CantForm(format!("node {node_id} has no incarnation"))
                     })?;
                     return Ok((incarnation, reply.client_address));
                 }
                 Ok(Err(status)) if status.code() == Code::FailedPrecondition => {
                     return Err(StartError::CantForm(format!(
-                        "node {place} refuses: {}",
+                        "node {node_id} refuses: {}",
                         status.message()
                     )));
                 }
                 Ok(Err(status)) => tracing::info!(
-                    place,
+                    node_id,
                     reason = status.message(),
                     "waiting for a peer, to form a cluster"
                 ),
-                Err(_) => tracing::info!(place, "waiting for a peer, to form a cluster"),
+                Err(_) => tracing::info!(node_id, "waiting for a peer, to form a cluster"),
             }
 
             tokio::time::sleep(ROUND_EVERY).await;

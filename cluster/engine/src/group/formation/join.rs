@@ -37,13 +37,13 @@ pub(super) enum Admission {
 impl Local {
     /// Refuses `--edge` for a Raft id that may vote.
     pub(super) fn check_role(&self, node: u64) -> Result<(), StartError> {
-        if !self.expects_edge || jam_proto::place::is_edge(node) {
+        if !self.expects_edge || jam_proto::node_id::is_edge(node) {
             return Ok(());
         }
         Err(StartError::Usage(format!(
             "node {} is not an edge, and a node never changes its role; leave out --edge. A new edge needs an empty data folder, \
              and --join or an id from `jam cluster add-edge`",
-            self.config.place
+            self.config.node_id
         )))
     }
 
@@ -71,7 +71,7 @@ impl Local {
                 Ok(reply) => addresses.push(reply.leader_address),
                 Err(status) if status.code() == Code::FailedPrecondition => {
                     tracing::warn!(
-                        node = own.place,
+                        node = own.node_id,
                         reason = status.message(),
                         "the leader refuses to admit this node"
                     );
@@ -111,7 +111,7 @@ pub(super) async fn join(
             return None;
         }
         if votes(&group.status()) {
-            tracing::info!(node = own.place, "joined: this node votes");
+            tracing::info!(node = own.node_id, "joined: this node votes");
             if !keeps_voters_odd {
                 return None;
             }
@@ -120,11 +120,11 @@ pub(super) async fn join(
             last_logged.clear();
         }
         if group.is_edge() && group.is_member() {
-            tracing::info!(node = own.place, "joined: this node is an edge");
+            tracing::info!(node = own.node_id, "joined: this node is an edge");
             return None;
         }
         let Some(address) = addresses.pop() else {
-            let others = config.peers.iter().filter(|(place, _)| **place != own.place);
+            let others = config.peers.iter().filter(|(node_id, _)| **node_id != own.node_id);
             addresses.extend(others.map(|(_, address)| address.clone()));
             if keeps_voters_odd {
                 // This node may wait for so long that the others change their addresses.
@@ -163,7 +163,7 @@ pub(super) async fn join(
 
                     if reply.waiting_for != last_logged {
                         last_logged = reply.waiting_for;
-                        tracing::info!(node = own.place, waiting_for = last_logged, "joining");
+                        tracing::info!(node = own.node_id, waiting_for = last_logged, "joining");
                     }
                     addresses.push(address);
                 } else if !reply.leader_address.is_empty() {
@@ -197,7 +197,7 @@ fn request(config: &GroupConfig, own: &Identity) -> JoinRequest {
         cluster: own.cluster.map(|id| id.0.to_vec().into()).unwrap_or_default(),
         // The Raft id 0 stands for none.
         node: own.node.unwrap_or(0),
-        place: own.place,
+        node_id: own.node_id,
         incarnation: own.incarnation.0.to_vec().into(),
         address: config.addresses.peers.clone(),
         client_address: config.addresses.clients.clone(),

@@ -93,7 +93,7 @@ impl AddressReporter {
         let mut answer = handle.readdress(&self.request()).await;
 
         let own = &self.config.addresses.peers;
-        let peers = self.config.peers.iter().filter(|(place, _)| **place != self.own.place);
+        let peers = self.config.peers.iter().filter(|(node_id, _)| **node_id != self.own.node_id);
         let mut addresses: Vec<String> = peers.map(|(_, address)| address.clone()).collect();
         addresses.extend(handle.address_hints.lock().hints.clone());
         let members = handle.members().into_iter();

@@ -35,7 +35,7 @@ pub(super) fn has_seed(world: &World, config: &GroupConfig) -> Result<bool, Star
     }
     let has_seed = has(SEED)?;
     match config.peers.keys().next() {
-        Some(&founder) if has_seed && founder != config.place => {
+        Some(&founder) if has_seed && founder != config.node_id => {
             Err(StartError::CantForm(format!(
                 "{} holds a restored backup, and only the node with the lowest id bootstraps a cluster; give that folder to node \
              {founder}, and an empty one to this node",
@@ -54,9 +54,9 @@ pub(super) fn expect_empty(
     let mut answers = answers.values().flatten();
     match answers.find(|answer| answer.stage() != WireStage::Empty) {
         None => Ok(()),
-        Some(HelloReply { place, .. }) => Err(StartError::CantForm(format!(
-            "this node is set to bootstrap a new cluster from a backup, but node {place} still belongs to an old one; stop node \
-             {place}, move its data folder away, and start both again"
+        Some(HelloReply { node_id, .. }) => Err(StartError::CantForm(format!(
+            "this node is set to bootstrap a new cluster from a backup, but node {node_id} still belongs to an old one; stop node \
+             {node_id}, move its data folder away, and start both again"
         ))),
     }
 }
@@ -123,7 +123,7 @@ impl Local {
         let failed = |source| StoreError::Io { folder: self.config.data.clone(), source };
         if store.is_pristine() {
             let members = self.adopt_all(own).await?;
-            seed(store, own.place, members, state).await.map_err(failed)?;
+            seed(store, own.node_id, members, state).await.map_err(failed)?;
             tracing::info!(cluster = ?own.cluster.map(String::from), "formed a new cluster");
         }
         let disk = self.world.disk.clone();

@@ -67,8 +67,8 @@ impl Seeker {
         let silent = handle.heard.silent_for(Instant::now()).duration();
         let lacks_leader = silent >= reach::timeout(handle.election_max());
         let candidates = handle.latest_members().into_iter().filter_map(|(id, member)| {
-            let flag = if lacks_leader { self.config.peers.get(&member.place) } else { None };
-            let candidate = claims.get(&member.place).or(flag)?.clone();
+            let flag = if lacks_leader { self.config.peers.get(&member.node_id) } else { None };
+            let candidate = claims.get(&member.node_id).or(flag)?.clone();
             let current = handle.peer_address(id, &member.addresses.peers);
             (self.own.node != Some(id) && candidate != current).then_some(AddressCandidate {
                 id,
@@ -109,9 +109,9 @@ impl Seeker {
         {
             let found = if self.announces { "a new address" } else { "its address in --peers" };
             tracing::info!(
-                node = member.place,
+                node = member.node_id,
                 known,
-                told = candidate,
+                reported = candidate,
                 "a member answers at {found}; using that address until the leader records it"
             );
         }
@@ -121,7 +121,7 @@ impl Seeker {
     /// empty.
     async fn hello(&self, address: &str, own: &str) -> Option<HelloReply> {
         let hello = HelloRequest {
-            place: self.own.place,
+            node_id: self.own.node_id,
             incarnation: self.own.incarnation.0.to_vec().into(),
             address: own.to_owned(),
             ..HelloRequest::default()

@@ -1,12 +1,11 @@
 //! The gRPC service for the other nodes. It also answers before this node belongs to a cluster,
-//! because formation depends on it. In messages and identities, the field `place` is a node's
+//! because formation depends on it. In messages and identities, the field `node_id` is a node's
 //! `--id`, and `node` is its Raft id.
 
 use std::sync::{Arc, OnceLock};
 
 use futures_util::stream::BoxStream;
 use futures_util::{StreamExt, TryFutureExt, TryStreamExt};
-use jam_proto::shard::Holder;
 use jam_proto::shard::Holder;
 use jam_proto::wire::peer::v1::peer_server::Peer;
 use jam_proto::wire::peer::v1::{
@@ -19,7 +18,7 @@ use tonic::{Request, Response, Status, Streaming};
 
 use crate::disk::identity::{Folder, Id, Stage, Step};
 use crate::group::unique::Unique;
-use crate::net::credential::{CERTIFIED_PLACE_KEY, LogLimit};
+use crate::net::credential::{CERTIFIED_NODE_ID_KEY, LogLimit};
 use crate::raft::addresses::Addresses;
 use crate::raft::handle::Handle;
 use crate::raft::incoming_snapshot::Part;
@@ -72,13 +71,13 @@ impl PeerService {
 #[tonic::async_trait]
 impl Peer for PeerService {
     async fn hello(&self, request: Request<HelloRequest>) -> Result<Response<HelloReply>, Status> {
-        let certified_id = request.metadata().get(CERTIFIED_PLACE_KEY);
+        let certified_id = request.metadata().get(CERTIFIED_NODE_ID_KEY);
         let certified_id = certified_id.and_then(|it| it.to_str().ok()?.parse::<u64>().ok());
         let hello = request.into_inner();
-        let caller_id = hello.place;
+        let caller_id = hello.node_id;
         let own = self.folder.identity();
         let mut reply = HelloReply {
-            place: own.place,
+            node_id: own.node_id,
             incarnation: own.incarnation.0.to_vec().into(),
             cluster: own.cluster.map(|id| id.0.to_vec().into()).unwrap_or_default(),
             // The Raft id 0 stands for none.
@@ -105,7 +104,7 @@ impl Peer for PeerService {
                 handle.node(*id).is_none_or(|node| node.incarnation[..] == hello.incarnation[..])
             };
             reply.replacement = replacement.filter(is_free).unwrap_or(0);
-            reply.place_is_taken = handle.has_place(caller_id);
+            reply.node_id_is_taken = handle.has_node_id(caller_id);
             reply.level = handle.levels.allowed.0;
             reply.is_drained = *handle.drained.borrow();
         }
@@ -116,7 +115,7 @@ impl Peer for PeerService {
     /// Lets the founder take this node's empty data folder into its new cluster. Repeating the call
     /// succeeds, but a folder of another cluster is refused.
     async fn adopt(&self, request: Request<AdoptRequest>) -> Result<Response<AdoptReply>, Status> {
-        let AdoptRequest { cluster, place: node_id, founder } = request.into_inner();
+        let AdoptRequest { cluster, node_id, founder } = request.into_inner();
         let cluster =
             Id::from_wire(&cluster).ok_or(Status::invalid_argument("a cluster id has 16 bytes"))?;
         if founder != self.founder {
@@ -127,16 +126,16 @@ impl Peer for PeerService {
         }
 
         let stepped = self.folder.take_step(move |own| {
-            let free = own.stage == Stage::Empty && own.place == node_id;
+            let free = own.stage == Stage::Empty && own.node_id == node_id;
             // A founding member's Raft id is its node id.
             free.then_some(Step::Into { stage: Stage::Joining, cluster, node: node_id })
         });
         let own = stepped.await.map_err(|error| Status::internal(error.to_string()))?;
 
-        if own.place != node_id {
+        if own.node_id != node_id {
             return Err(Status::failed_precondition(format!(
                 "this is node {}, not node {node_id}; check --id and --peers",
-                own.place
+                own.node_id
             )));
         }
         if own.stage != Stage::Joining || own.cluster != Some(cluster) || own.node != Some(node_id)

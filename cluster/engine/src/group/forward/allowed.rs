@@ -4,7 +4,7 @@
 use jam_proto::command::RoomCommand;
 use jam_proto::convert::{Malformed, check_track, session_user};
 use jam_proto::ids::{DeviceId, SessionId};
-use jam_proto::limits::{PLACE_MAX, SONG_BYTES_MAX, TAG_BYTES_MAX};
+use jam_proto::limits::{NODE_ID_MAX, SONG_BYTES_MAX, TAG_BYTES_MAX};
 use jam_proto::op_info;
 use jam_proto::people::{IdentityRequest, Request};
 use jam_proto::wire::log::v1::log_entry::Op;
@@ -44,7 +44,7 @@ fn parse(op: &Op) -> Result<(), Malformed> {
         Op::RegisterTrack(RegisterTrack { track, .. }) => {
             parse_track(track.as_ref().ok_or(Malformed::Missing("the track"))?)
         }
-        Op::ReplaceNode(replace) => range("a node id", replace.node, 1, PLACE_MAX),
+        Op::ReplaceNode(replace) => range("a node id", replace.node, 1, NODE_ID_MAX),
         _ => Ok(()),
     }
 }

@@ -60,40 +60,40 @@ impl Forwarder {
         if status.leader != Some(status.id) {
             return Err(ApiError::NotLeader);
         }
-        let place = replace.node;
-        let mut found = self.group.read(|shard| shard.replacement(place)).is_some();
-        for member in status.members.iter().filter(|member| member.place == place) {
+        let node_id = replace.node;
+        let mut found = self.group.read(|shard| shard.replacement(node_id)).is_some();
+        for member in status.members.iter().filter(|member| member.node_id == node_id) {
             found = true;
             if member.id == status.id {
                 return Err(still_up_error(member));
             }
             match self.ask(member).await {
                 Asked::Silent => {}
-                Asked::Refuses => return Err(refuses_calls_error(place)),
+                Asked::Refuses => return Err(refuses_calls_error(node_id)),
                 Asked::Answers(_) => return Err(still_up_error(member)),
             }
         }
         if found {
             return Ok(());
         }
-        let sentence = format!("there is no node {place}; `jam cluster status` lists them");
+        let sentence = format!("there is no node {node_id}; `jam cluster status` lists them");
         Err(ApiError::NodeUnknown(sentence))
     }
 }
 
 fn still_up_error(member: &Member) -> ApiError {
-    let Member { place, voter, .. } = member;
+    let Member { node_id, voter, .. } = member;
     let who = match *voter || member.is_edge() {
-        true => format!("node {place} is up and healthy"),
-        false => format!("the new node {place} is up and catching up"),
+        true => format!("node {node_id} is up and healthy"),
+        false => format!("the new node {node_id} is up and catching up"),
     };
     ApiError::bad_request(format!(
         "{who}; only a node whose disk was lost is replaced (stop it first)"
     ))
 }
 
-fn refuses_calls_error(place: u64) -> ApiError {
+fn refuses_calls_error(node_id: u64) -> ApiError {
     ApiError::bad_request(format!(
-        "node {place} is up and refuses the leader's calls: give both the same --peer-token-file, or stop it first"
+        "node {node_id} is up and refuses the leader's calls: give both the same --peer-token-file, or stop it first"
     ))
 }

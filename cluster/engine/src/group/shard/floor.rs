@@ -5,7 +5,7 @@ use std::future::pending;
 use std::time::Duration;
 
 use jam_proto::level::FeatureLevel;
-use jam_proto::place;
+use jam_proto::node_id;
 use jam_proto::shard::Shard;
 use tokio::time::timeout;
 
@@ -113,7 +113,7 @@ impl Group {
 
         let members = self.inner.handle.member_levels().await;
         Some(match decide(self.read(Shard::level), &members, /* force */ false) {
-            Ok(_) => Obstacle::Leader(place::of(leader)),
+            Ok(_) => Obstacle::Leader(node_id::of(leader)),
             Err(held) => Obstacle::Members(held),
         })
     }

@@ -9,13 +9,13 @@ use crate::raft::status::LogExtent;
 
 impl Group {
     /// The `--id` of this node.
-    pub fn place(&self) -> u64 {
-        self.inner.handle.own.place
+    pub fn node_id(&self) -> u64 {
+        self.inner.handle.own.node_id
     }
 
     /// Whether this node is an edge, which never votes.
     pub fn is_edge(&self) -> bool {
-        self.inner.handle.own.node.is_some_and(jam_proto::place::is_edge)
+        self.inner.handle.own.node.is_some_and(jam_proto::node_id::is_edge)
     }
 
     /// Whether this node is in the committed membership that it has applied.

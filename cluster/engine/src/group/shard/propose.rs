@@ -97,8 +97,8 @@ impl Leading {
         let membership = metrics.borrow_watched().membership_config.clone();
         let state = self.handle.state.read();
         let is_replaced = |id: &u64| {
-            let latest = |place| state.shard.replacement(place).unwrap_or(Holder::Node(*id));
-            membership.get_node(id).is_some_and(|node| latest(node.place) != Holder::Node(*id))
+            let latest = |node_id| state.shard.replacement(node_id).unwrap_or(Holder::Node(*id));
+            membership.get_node(id).is_some_and(|node| latest(node.node_id) != Holder::Node(*id))
         };
         let holders = claimed.iter().copied().filter(|id| !is_replaced(id)).collect();
         Ok(holders::check(&holders, membership.membership().get_joint_config())?)

@@ -31,7 +31,7 @@ impl Group {
         let (index, shard) = self.read_at(|index, shard| (index, shard.clone()));
         let head = BackupHead {
             cluster_id: cluster.0.to_vec(),
-            place: self.place(),
+            place: self.node_id(),
             version: env!("CARGO_PKG_VERSION").to_owned(),
             taken_unix: world.clock.unix_secs(),
             index,
@@ -45,7 +45,7 @@ impl Group {
             return Err(format!(
                 "node {} can't write the backup that comes before a raise ({error}). Free space in \
                  its data folder, and check that it may write to the folder `{BACKUPS}` there",
-                self.place()
+                self.node_id()
             ));
         }
 

@@ -8,7 +8,7 @@
 use std::cmp::Reverse;
 use std::time::Duration;
 
-use jam_proto::place;
+use jam_proto::node_id;
 use openraft::Instant as _;
 use openraft::async_runtime::WatchReceiver;
 use openraft::type_config::alias::InstantOf;
@@ -30,7 +30,7 @@ const TRANSFER_ROUND_TRIPS: u32 = 5;
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum TransferError {
     /// The target does not answer. This node remains the leader, and nothing was changed.
-    #[error("node {} does not answer", place::of(*.0))]
+    #[error("node {} does not answer", node_id::of(*.0))]
     Silent(u64),
     /// This node can't hand over, or it is not known who leads.
     #[error(transparent)]
@@ -39,7 +39,7 @@ pub enum TransferError {
 
 /// A voter that is a candidate for a leadership transfer.
 #[derive(Clone, Debug)]
-pub struct Heir {
+pub struct TransferTarget {
     /// The candidate.
     pub member: Member,
     /// Whether the candidate is drained, and so should not lead.
@@ -111,16 +111,17 @@ impl Group {
 
     /// Returns the other voters as transfer candidates, best first: not drained, then alive, then
     /// with the least lag.
-    pub async fn heirs(&self) -> Vec<Heir> {
+    pub async fn transfer_targets(&self) -> Vec<TransferTarget> {
         let status = self.status();
         let mut voters = status.members;
         voters.retain(|member| member.voter && member.id != status.id);
         let alive: Vec<Member> =
             voters.iter().filter(|it| it.alive == Some(true)).cloned().collect();
         let drained = self.inner.handle.drained_among(&alive).await;
-        let candidate = |member: Member| Heir { is_drained: drained.contains(&member.id), member };
-        let mut candidates: Vec<Heir> = voters.into_iter().map(candidate).collect();
-        candidates.sort_by_key(|Heir { member, is_drained }| {
+        let candidate =
+            |member: Member| TransferTarget { is_drained: drained.contains(&member.id), member };
+        let mut candidates: Vec<TransferTarget> = voters.into_iter().map(candidate).collect();
+        candidates.sort_by_key(|TransferTarget { member, is_drained }| {
             (*is_drained, Reverse((member.alive, member.matched)), member.id)
         });
         candidates
@@ -139,13 +140,13 @@ impl Group {
 
     /// Hands leadership to the first live voter that `may_lead` accepts and that answers. It does
     /// nothing unless this node leads, and gives up after a transfer has failed.
-    async fn hand_over_to(&self, may_lead: fn(&Heir) -> bool) {
+    async fn hand_over_to(&self, may_lead: fn(&TransferTarget) -> bool) {
         if !self.status().leads_with_lease {
             return;
         }
-        let mut candidates = self.heirs().await;
+        let mut candidates = self.transfer_targets().await;
         candidates.retain(|candidate| candidate.member.alive == Some(true) && may_lead(candidate));
-        for Heir { member, .. } in candidates {
+        for TransferTarget { member, .. } in candidates {
             match self.transfer(member.id, HAND_OVER_TIMEOUT).await {
                 Ok(_) => return,
                 Err(TransferError::Silent(_)) => {}
@@ -154,7 +155,7 @@ impl Group {
                     return;
                 }
                 Err(TransferError::Failed(error)) => {
-                    tracing::warn!(to = member.place, %error, "leadership was not handed over; the others will hold an election");
+                    tracing::warn!(to = member.node_id, %error, "leadership was not handed over; the others will hold an election");
                     return;
                 }
             }

@@ -47,7 +47,7 @@ impl Group {
             && latest.membership().get_joint_config().len() == 1
             && latest
                 .nodes()
-                .all(|(_, it)| state.shard.replacement(it.place) != Some(Holder::Vacant));
+                .all(|(_, it)| state.shard.replacement(it.node_id) != Some(Holder::Vacant));
         is_settled.then_some(SettledVoters(latest)).ok_or_else(changing)
     }
 

@@ -3,45 +3,45 @@
 use super::callers::{PROCESSES_MAX, Word};
 use crate::disk::identity::Id;
 
-/// Why a node must stop. A `place` is the node id given by `--id`.
+/// Why a node must stop.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Unfit {
     /// Another node has replaced this one in the membership.
     #[error(
-        "node {place} was replaced: another data folder votes in its place. Its data folder must never be used again: move it away. \
-         If the other one is lost too, run `jam --servers … cluster replace {place}` and start jamd with an empty folder"
+        "node {node_id} was replaced: another data folder votes in its place. Its data folder must never be used again: move it away. \
+         If the other one is lost too, run `jam --servers … cluster replace {node_id}` and start jamd with an empty folder"
     )]
     Replaced {
         /// This node's Raft id.
         node: u64,
         /// This node's `--id`.
-        place: u64,
+        node_id: u64,
         /// The Raft id of the replacement.
         by: u64,
     },
     /// An operator has removed this node from the cluster.
     #[error(
-        "node {place} was removed from its cluster. Its data folder must never be used again: move it away. To bring the node \
-         back, run `jam --servers … cluster add {place}` and start jamd with an empty folder"
+        "node {node_id} was removed from its cluster. Its data folder must never be used again: move it away. To bring the node \
+         back, run `jam --servers … cluster add {node_id}` and start jamd with an empty folder"
     )]
     Removed {
         /// This node's `--id`.
-        place: u64,
+        node_id: u64,
     },
     /// An operator has removed this node from a cluster that grows by tokens.
     #[error(
-        "node {place} was removed from its cluster, and its data must never be used again. To join again, get a new token with \
+        "node {node_id} was removed from its cluster, and its data must never be used again. To join again, get a new token with \
          `jam cluster invite` and pass it to --join; the old data is then kept aside"
     )]
     RemovedMachine {
         /// This node's `--id`.
-        place: u64,
+        node_id: u64,
     },
     /// Another process runs with the same data folder.
     #[error(
         "another process, which started earlier, runs as node {}{}: this data folder or that one is a copy of the other. \
          Remove the copy; only one of them may ever run",
-        jam_proto::place::of(*.node),
+        jam_proto::node_id::of(*.node),
         address_suffix(.address)
     )]
     Copied {
@@ -90,7 +90,7 @@ impl Evidence {
     }
 
     /// Records a member's verdict concerning another process.
-    pub fn told(&mut self, verdict: Word) {
+    pub fn record_verdict(&mut self, verdict: Word) {
         match verdict {
             Word::Stays(other) => self.rival(other).stays = true,
             Word::Ends(other) => self.rival(other).ends = true,
@@ -122,7 +122,7 @@ impl Evidence {
         self.others.last_mut().expect("it was pushed")
     }
 
-    /// Decides whether the process `own`, with the Raft id `node` and the node id `place`, must
+    /// Decides whether the process `own`, with the Raft id `node` and the node id `node_id`, must
     /// stop. `None` means that it continues.
     ///
     /// A member's report is only as recent as its log. Raft ids increase, so only a higher id
@@ -131,12 +131,12 @@ impl Evidence {
     /// Members may disagree about which of two processes started earlier. A process that is told to
     /// stop knows that the other one was told to stay (see [`super::callers`]). If both received
     /// both verdicts, the smaller process id stays. So exactly one of them stops.
-    pub fn conclude(&self, own: Id, node: u64, place: u64) -> Option<Unfit> {
+    pub fn conclude(&self, own: Id, node: u64, node_id: u64) -> Option<Unfit> {
         if self.holder > node {
-            return Some(Unfit::Replaced { node, place, by: self.holder });
+            return Some(Unfit::Replaced { node, node_id, by: self.holder });
         }
         if self.is_removed {
-            return Some(Unfit::Removed { place });
+            return Some(Unfit::Removed { node_id });
         }
         let must_end = |rival: &&Rival| rival.ends && (!rival.stays || own > rival.other);
         let rival = self.others.iter().find(must_end)?;
@@ -161,7 +161,7 @@ mod tests {
         }
         use Report::{Holder, Word as Says};
         let copied = || Some(Unfit::Copied { node: 3, address: None });
-        let replaced = |by| Some(Unfit::Replaced { node: 3, place: 3, by });
+        let replaced = |by| Some(Unfit::Replaced { node: 3, node_id: 3, by });
         for (own, reports, concluded) in [
             // Neither silence nor an undecided verdict stops the process.
             (LOW, vec![], None),
@@ -186,7 +186,7 @@ mod tests {
             for report in reports {
                 match report {
                     Holder(node) => evidence.held_by(node),
-                    Says(verdict) => evidence.told(verdict),
+                    Says(verdict) => evidence.record_verdict(verdict),
                 }
                 text += match report {
                     Holder(node) => format!("held by {node}; "),
@@ -201,7 +201,7 @@ mod tests {
     #[test]
     fn the_error_message_says_what_to_do() {
         let mut evidence = Evidence::default();
-        evidence.told(Word::Ends(HIGH));
+        evidence.record_verdict(Word::Ends(HIGH));
         evidence.met(HIGH, "127.0.0.1:7703");
         let message = evidence.conclude(LOW, 3, 3).expect("it ends").to_string();
         assert!(
@@ -254,7 +254,7 @@ mod tests {
             let process = Process { id: *id, age_ms, stays_over: evidence.stays_over() };
             let verdict = self.members[to].record_call(Id([9; 16]), process, now_ms);
             if !lost {
-                evidence.told(verdict);
+                evidence.record_verdict(verdict);
             }
         }
 

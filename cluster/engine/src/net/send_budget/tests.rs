@@ -10,14 +10,14 @@ fn peer(number: u8) -> SocketAddr {
     ([192, 0, 2, number], 4000).into()
 }
 
-async fn give(connection: &Arc<Line>, bytes: usize) -> Bytes {
+async fn give(connection: &Arc<SendBudget>, bytes: usize) -> Bytes {
     let share = connection.piece(bytes).await;
     connection.give(Bytes::from(vec![7; bytes]), share)
 }
 
 #[tokio::test]
 async fn a_client_that_reads_nothing_gets_no_more_and_is_closed() {
-    let connections = Lines::default();
+    let connections = SendBudgets::default();
     let stuck = connections.open(peer(1));
     let quick = connections.open(peer(2));
     let unsent = give(&stuck, CONNECTION_PIECES_BYTES).await;
@@ -37,7 +37,7 @@ async fn a_client_that_reads_nothing_gets_no_more_and_is_closed() {
 
 #[tokio::test]
 async fn a_connection_that_holds_an_aborted_response_is_closed() {
-    let connections = Lines::default();
+    let connections = SendBudgets::default();
     let connection = connections.open(peer(1));
     let later = Instant::now() + STUCK_TIMEOUT * 2;
     let giving = connection.clone();
@@ -57,7 +57,7 @@ async fn a_connection_that_holds_an_aborted_response_is_closed() {
 
 #[tokio::test]
 async fn stuck_connections_are_closed_sooner_under_contention() {
-    let connections = Lines::default();
+    let connections = SendBudgets::default();
     let many: Vec<_> = (1..=64).map(|number| connections.open(peer(number))).collect();
     let mut unsent = Vec::new();
     for connection in &many {
@@ -75,7 +75,7 @@ async fn stuck_connections_are_closed_sooner_under_contention() {
 
 #[tokio::test]
 async fn the_connections_of_one_address_leave_room_for_others() {
-    let connections = Lines::default();
+    let connections = SendBudgets::default();
     let greedy: Vec<_> =
         (1..=100).map(|port| connections.open(([192, 0, 2, 1], port).into())).collect();
     let mut unsent = Vec::new();
@@ -98,7 +98,7 @@ async fn the_connections_of_one_address_leave_room_for_others() {
 
 #[tokio::test]
 async fn audio_may_stay_unread_while_the_budget_is_uncontended() {
-    let connections = Lines::default();
+    let connections = SendBudgets::default();
     let many: Vec<_> = (1..=64).map(|number| connections.open(peer(number))).collect();
     let chunks =
         || stream::repeat_with(|| Ok::<_, ()>(Bytes::from(vec![7; CONNECTION_PIECES_BYTES / 4])));
@@ -121,7 +121,7 @@ async fn audio_may_stay_unread_while_the_budget_is_uncontended() {
 
 #[tokio::test]
 async fn sources_are_bounded_for_each_connection() {
-    let connections = Lines::default();
+    let connections = SendBudgets::default();
     let greedy = connections.open(peer(1));
     let honest = connections.open(peer(2));
     let held = greedy.source(usize::MAX).await;
@@ -133,7 +133,7 @@ async fn sources_are_bounded_for_each_connection() {
 
 #[test]
 fn a_request_finds_its_connection_and_ended_ones_are_forgotten() {
-    let connections = Lines::default();
+    let connections = SendBudgets::default();
     let connection = connections.open(peer(1));
     assert!(Arc::ptr_eq(&connections.of(Some(peer(1))), &connection));
     drop(connection);

@@ -36,7 +36,7 @@ impl Peer {
             request
         });
         let answers = self.open_stream(input, APPEND_TIMEOUT).await?;
-        if !jam_proto::place::is_edge(self.target) {
+        if !jam_proto::node_id::is_edge(self.target) {
             return Ok(answers);
         }
         let late = self.timeout(RPCTypes::AppendEntries, LAG_MAX);

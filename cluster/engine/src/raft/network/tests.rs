@@ -48,7 +48,7 @@ async fn a_node_that_is_down_is_called_no_sooner_than_there_is_a_request()
         own.step(|_| Some(Step::Into { stage: Stage::Joining, cluster: Id([7; 16]), node: 1 }))?;
     let links = RaftChannels::new(&world, Credential::default());
     let node =
-        PeerNode { addresses: Addresses::one("nobody:1".into()), place: 2, incarnation: [2; 16] };
+        PeerNode { addresses: Addresses::one("nobody:1".into()), node_id: 2, incarnation: [2; 16] };
     let mut peer = network(links, own, 1).new_client(2, &node).await;
     let option = || RPCOption::new(Duration::from_secs(1));
 
@@ -81,7 +81,7 @@ async fn a_response_with_an_impossible_term_is_rejected() -> Result<(), Box<dyn 
     let links = RaftChannels::new(&world, Credential::default());
     let own = Identity { node: Some(1), ..Identity::fresh(1) };
     let node =
-        PeerNode { addresses: Addresses::one("nobody:1".into()), place: 2, incarnation: [2; 16] };
+        PeerNode { addresses: Addresses::one("nobody:1".into()), node_id: 2, incarnation: [2; 16] };
     let peer = network(links, own, 9).new_client(2, &node).await;
     let answer = |term| encode(&VoteResponse::<Types>::new(Vote::new(term, 2), None, false));
     assert!(peer.read::<VoteResponse<Types>>(&answer(10)?).is_ok());

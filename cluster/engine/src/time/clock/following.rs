@@ -2,7 +2,7 @@
 
 use jam_proto::sync::clock_follower::{Burst, LeaderClock};
 use jam_proto::sync::slew::STEP_NS;
-use jam_proto::sync::{Doubt, Estimate, Probe, SharedMap};
+use jam_proto::sync::{ErrorBound, Estimate, Probe, SharedMap};
 
 use super::NodeClock;
 use super::state::{HOLDOVER_PPB, Role};
@@ -94,13 +94,13 @@ impl NodeClock {
             }
             let target = estimate.map.anchored(raw_ns);
             let off_ns = target.shared.since(state.map.at(raw_ns)).as_nanos();
-            let learned = Doubt::new(
+            let learned = ErrorBound::new(
                 estimate.bound_ns(),
                 estimate.drift_bound_ppb().saturating_add(HOLDOVER_PPB),
             );
             if state.epoch != epoch || off_ns.saturating_abs() > STEP_NS {
                 state.set(target);
-                state.doubt = learned;
+                state.error_bound = learned;
             } else {
                 let own = state.map.drift();
                 let apart_ppb = ((own - target.drift).abs() * 1e9).ceil() as i64;
@@ -117,7 +117,7 @@ impl NodeClock {
                     state.map = state.map.towards(&target, raw_ns);
                 }
                 // The map converges from here on, but the bound includes the whole current offset.
-                state.doubt = learned.plus(Doubt::new(off_ns.abs(), apart_ppb));
+                state.error_bound = learned.plus(ErrorBound::new(off_ns.abs(), apart_ppb));
             }
             state.epoch = epoch;
             state.last_epoch = epoch;

@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use jam_proto::sync::readings::{self, CRYSTALS_APART_PPB, Found, Reading};
-use jam_proto::sync::{Doubt, SharedMap, SlewedMap, Succession, floor};
+use jam_proto::sync::{ErrorBound, SharedMap, SlewedMap, Succession, floor};
 use jam_proto::time::SharedTime;
 use jam_proto::wire::log::v1::ClockEpoch;
 use jam_proto::wire::peer::v1::ReadClockReply;
@@ -39,7 +39,7 @@ impl NodeClock {
     }
 
     /// Returns the reply to another node that reads this clock. Checks for a suspend first.
-    pub fn told(&self) -> ReadClockReply {
+    pub fn reported(&self) -> ReadClockReply {
         self.notices_sleep();
         self.state.load().reading(self.raw_ns()).to_wire()
     }
@@ -70,7 +70,7 @@ impl NodeClock {
             state.role = Role::Opening;
             state.has_run_on = false;
             let start = match state.continues(succession, last_stamp, raw_ns) {
-                Some(doubt) => Start::Continued(doubt),
+                Some(error_bound) => Start::Continued(error_bound),
                 // A leader that was suspended reopens the same term. All nodes identify its time by
                 // term and epoch, so it must not adopt another node's time under that pair. It ends
                 // the epoch instead.
@@ -82,15 +82,15 @@ impl NodeClock {
             let shared = state.map.at(raw_ns);
             let drift = state.map.drift();
             match start {
-                Start::Continued(doubt) => {
+                Start::Continued(error_bound) => {
                     state.map = SlewedMap::settled(SharedMap { raw_ns, shared, drift });
                     ClockEpoch {
                         epoch: succession.epoch,
                         term,
                         node,
                         floor: last_stamp.0,
-                        error_bound_ns: doubt.bound_ns,
-                        drift_bound_ppb: doubt.drift_ppb,
+                        error_bound_ns: error_bound.bound_ns,
+                        drift_bound_ppb: error_bound.drift_ppb,
                         since: shared.0,
                         stopped_at: None,
                     }
@@ -100,7 +100,7 @@ impl NodeClock {
                     // The map belongs to no epoch until the entry is committed, because it is
                     // invalid if another node wins.
                     state.epoch = 0;
-                    state.doubt = Doubt::UNKNOWN;
+                    state.error_bound = ErrorBound::UNKNOWN;
                     let epoch = succession.epoch.saturating_add(1);
                     // The highest epoch number has no successor, and the log of an older build may
                     // contain it. Leaders then stay in that epoch, and declare a huge error bound
@@ -132,7 +132,7 @@ impl NodeClock {
         self.change(|state| {
             state.set(SharedMap { raw_ns: self.raw_ns(), shared: floor, drift: state.map.drift() });
             state.epoch = 0;
-            state.doubt = Doubt::UNKNOWN;
+            state.error_bound = ErrorBound::UNKNOWN;
             state.has_run_on = false;
         });
         ClockEpoch {
@@ -157,7 +157,7 @@ impl NodeClock {
 /// How a leadership begins.
 enum Start {
     /// The time of the current epoch continues, with this error bound.
-    Continued(Doubt),
+    Continued(ErrorBound),
     /// A new epoch starts at this floor.
     NewEpoch(SharedTime),
 }
@@ -174,16 +174,18 @@ fn begin_with_others(
 ) -> Start {
     let mut all = others.to_vec();
     all.push(state.reading(raw_ns));
-    let known = match readings::judge(&all, succession, last_stamp, raw_ns) {
+    let known = match readings::choose(&all, succession, last_stamp, raw_ns) {
         // Distance does not raise this limit: on a jittery path, a few quick readings really are
         // off by much of their bound.
-        Found::Now(reading, doubt) if may_adopt && doubt.bound_ns < CONTINUED_BOUND_NS_MAX => {
+        Found::Now(reading, error_bound)
+            if may_adopt && error_bound.bound_ns < CONTINUED_BOUND_NS_MAX =>
+        {
             // The relative rate of the crystals is known if this map followed the current epoch.
             let followed = state.epoch == succession.epoch
                 && state.error_to_latest_at(raw_ns).drift_ppb <= CRYSTALS_APART_PPB;
             let drift = if followed { state.map.drift() } else { 0.0 };
             state.adopt(&reading, drift);
-            return Start::Continued(doubt);
+            return Start::Continued(error_bound);
         }
         Found::Now(reading, _) => {
             state.has_run_on = true;

@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use jam_proto::sync::readings::{Reading, is_behind};
-use jam_proto::sync::{Doubt, SharedMap, SlewedMap, Succession};
+use jam_proto::sync::{ErrorBound, SharedMap, SlewedMap, Succession};
 use jam_proto::time::SharedTime;
 
 /// The error bound above which a new leader starts a new epoch. Below it, listeners slew inaudibly
@@ -37,7 +37,7 @@ pub struct State {
     /// means none.
     pub last_epoch: u64,
     /// The error bound relative to the reference, as of `measured_raw_ns`.
-    pub doubt: Doubt,
+    pub error_bound: ErrorBound,
     pub measured_raw_ns: i64,
     /// The term of the reference.
     pub term: u64,
@@ -67,18 +67,18 @@ pub enum Role {
 
 impl State {
     /// Returns the error bound relative to the reference.
-    pub fn error_to_reference_at(&self, raw_ns: i64) -> Doubt {
+    pub fn error_to_reference_at(&self, raw_ns: i64) -> ErrorBound {
         match self.role {
-            Role::Leading(_) => Doubt { bound_ns: 0, drift_ppb: HOLDOVER_PPB },
+            Role::Leading(_) => ErrorBound { bound_ns: 0, drift_ppb: HOLDOVER_PPB },
             Role::Following | Role::Opening => {
-                self.doubt.after(raw_ns.saturating_sub(self.measured_raw_ns))
+                self.error_bound.after(raw_ns.saturating_sub(self.measured_raw_ns))
             }
         }
     }
 
     /// Returns the error bound relative to the latest known leader.
-    pub fn error_to_latest_at(&self, raw_ns: i64) -> Doubt {
-        let since_reference = self.latest.doubt_from(&self.reference, self.map.at(raw_ns));
+    pub fn error_to_latest_at(&self, raw_ns: i64) -> ErrorBound {
+        let since_reference = self.latest.error_bound_from(&self.reference, self.map.at(raw_ns));
         self.error_to_reference_at(raw_ns).plus(since_reference)
     }
 
@@ -89,14 +89,14 @@ impl State {
         succession: &Succession,
         last_stamp: SharedTime,
         raw_ns: i64,
-    ) -> Option<Doubt> {
+    ) -> Option<ErrorBound> {
         let here = self.map.at(raw_ns);
-        let doubt = self.error_to_latest_at(raw_ns);
+        let error_bound = self.error_to_latest_at(raw_ns);
         let can_continue = succession.epoch > 0
             && self.epoch == succession.epoch
-            && doubt.bound_ns < self.bound_ns_max
-            && !is_behind(here, doubt, last_stamp);
-        can_continue.then_some(doubt)
+            && error_bound.bound_ns < self.bound_ns_max
+            && !is_behind(here, error_bound, last_stamp);
+        can_continue.then_some(error_bound)
     }
 
     /// Returns the reading that this clock reports at `raw_ns`.
@@ -106,18 +106,18 @@ impl State {
             shared: self.map.at(raw_ns),
             epoch: self.last_epoch,
             continued: self.epoch > 0,
-            doubt: self.error_to_reference_at(raw_ns),
+            error_bound: self.error_to_reference_at(raw_ns),
             reference: self.reference,
         }
     }
 
     /// Adopts another node's reading of the committed epoch, as if this node had measured it.
     pub fn adopt(&mut self, reading: &Reading, drift: f64) {
-        let Reading { raw_ns, shared, epoch, doubt, reference, .. } = *reading;
+        let Reading { raw_ns, shared, epoch, error_bound, reference, .. } = *reading;
         self.set(SharedMap { raw_ns, shared, drift });
         self.epoch = epoch;
         self.last_epoch = epoch;
-        self.doubt = doubt;
+        self.error_bound = error_bound;
         self.measured_raw_ns = raw_ns;
         self.term = reference.term;
         self.reference = reference;

@@ -77,9 +77,9 @@ impl Log {
         opened
     }
 
-    /// Makes another node the leader of `term`. It continues the time with the error bound `doubt`.
-    fn elect_another(&mut self, term: u64, since: SharedTime, doubt: Doubt) {
-        let Doubt { bound_ns: error_bound_ns, drift_ppb: drift_bound_ppb } = doubt;
+    /// Makes another node the leader of `term`. It continues the time with the error bound `error_bound`.
+    fn elect_another(&mut self, term: u64, since: SharedTime, error_bound: ErrorBound) {
+        let ErrorBound { bound_ns: error_bound_ns, drift_ppb: drift_bound_ppb } = error_bound;
         let epoch = self.0.epoch;
         let since = since.0;
         let opened = ClockEpoch {
@@ -165,14 +165,14 @@ fn intervening_leaders_add_to_the_error_bound() {
     let (saved, mut log) = saved_at(SECOND);
     let clock = resume(Some(&saved), "boot", awake(11 * SECOND));
     // The next leader had bounds of 2 ms and 100 ppm, and the one after it 30 µs and 1 ppm.
-    log.elect_another(2, clock.at(5 * SECOND), Doubt::new(2_000_000, 100_000));
-    log.elect_another(3, clock.at(7 * SECOND), Doubt::new(30_000, 1_000));
+    log.elect_another(2, clock.at(5 * SECOND), ErrorBound::new(2_000_000, 100_000));
+    log.elect_another(3, clock.at(7 * SECOND), ErrorBound::new(30_000, 1_000));
     let opened = clock.open(&log.0, SharedTime(0), (4, 1), &[], 11 * SECOND);
     // 10 s at 5 ppm, 6 s at 100 ppm, 4 s at 1 ppm.
     assert_eq!(opened.error_bound_ns, 2_000_000 + 30_000 + 50_000 + 600_000 + 4_000);
     assert_eq!((opened.epoch, opened.drift_bound_ppb), (1, 106_000));
     clock.step_down();
-    log.elect_another(5, clock.at(8 * SECOND), Doubt::new(8_000_000, 0));
+    log.elect_another(5, clock.at(8 * SECOND), ErrorBound::new(8_000_000, 0));
     let opened = clock.open(&log.0, SharedTime(0), (6, 1), &[], 11 * SECOND);
     assert_eq!(opened.epoch, 2, "the bound is too large to continue");
 }
@@ -180,7 +180,7 @@ fn intervening_leaders_add_to_the_error_bound() {
 #[test]
 fn a_former_leader_takes_on_the_error_bound_of_its_successor() {
     let (clock, mut log) = leader_at(0);
-    log.elect_another(2, clock.at(0), Doubt::new(700_000, 0));
+    log.elect_another(2, clock.at(0), ErrorBound::new(700_000, 0));
     assert_eq!(clock.error_bound_ns(), 0);
     clock.hear(&log.0);
     assert_eq!(clock.error_bound_ns(), 700_000, "even before it steps down");
@@ -201,12 +201,12 @@ fn the_bound_of_a_follower_is_relative_to_the_leader_that_it_measured() {
     let saved = clock.to_save("boot", awake(SECOND));
     assert_eq!((saved.error_bound_ns, saved.drift_bound_ppb), (80_000, 8_000));
     clock.hear(&log.0);
-    log.elect_another(2, clock.at(SECOND), Doubt::new(1_000_000, 0));
+    log.elect_another(2, clock.at(SECOND), ErrorBound::new(1_000_000, 0));
     let opened = clock.open(&log.0, SharedTime(0), (3, 1), &[], SECOND);
     assert_eq!(opened.error_bound_ns, 1_080_000);
     clock.step_down();
     // It follows the next leader before applying that leader's epoch, and is 200 µs off.
-    log.elect_another(4, clock.at(SECOND), Doubt::new(5_000_000, 0));
+    log.elect_another(4, clock.at(SECOND), ErrorBound::new(5_000_000, 0));
     assert_eq!(clock.bound_term(), 2);
     clock.discipline(&estimate(200_000), 2, 4, 1, SECOND);
     assert_eq!(clock.bound_term(), 4);
@@ -366,12 +366,12 @@ fn set_raw_ns_changes_with_a_step_and_not_with_a_slew() {
     assert_eq!(rebooted.set_raw_ns(), 5 * SECOND);
     // The rebooted node then adopts a voter's time.
     let mut log = Log::with_epochs(1);
-    log.0.doubt = Doubt::default();
-    let doubt = Doubt::new(3_000_000, 1_000);
+    log.0.error_bound = ErrorBound::default();
+    let error_bound = ErrorBound::new(3_000_000, 1_000);
     let reference = log.0;
     let raw_ns = 6 * SECOND;
     let shared = SharedTime(Flicks::from_secs(56).0);
-    let reading = Reading { raw_ns, shared, epoch: 1, continued: true, doubt, reference };
+    let reading = Reading { raw_ns, shared, epoch: 1, continued: true, error_bound, reference };
     let opened = rebooted.open(&log.0, SharedTime(0), (2, 1), &[reading], raw_ns);
     assert_eq!((opened.epoch, rebooted.set_raw_ns()), (1, 6 * SECOND));
 }

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
 use jam_proto::ids::{PersonId, RoomCode};
-use jam_proto::sync::lead::{Audience, Party};
+use jam_proto::sync::lead::{Audience, Delays};
 use jam_proto::wire::peer::v1::{EdgePresence, NamedListener, PresenceSummary, SiteDelay};
 use jam_proto::wire::v1::Listener;
 use prost::Message;
@@ -123,7 +123,7 @@ impl Outbox {
 /// Summarizes a room's listeners for the leader, with a bounded sample of their delays and a
 /// bounded list of names. Each round trip includes the one from this edge to the leader.
 fn summarize(code: &RoomCode, in_room: &RoomPresence, leader_rtt: Duration) -> PresenceSummary {
-    let mut sites = Party::of_streams(in_room.streams());
+    let mut sites = Delays::of_streams(in_room.streams());
     sites.sort_unstable_by_key(|it| (it.need, it.rtt_ns));
     let delays = resample(&sites, sites.len().min(DELAYS_MAX)).map(|site| SiteDelay {
         rtt_ns: site.rtt_ns + leader_rtt.as_nanos() as i64,

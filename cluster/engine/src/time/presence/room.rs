@@ -6,14 +6,14 @@ use std::time::Duration;
 
 use jam_proto::ids::PersonId;
 use jam_proto::op_info::restricts_room;
-use jam_proto::sync::lead::{Audience, Need, Party, Reported, Stream};
+use jam_proto::sync::lead::{Audience, Delays, Need, Reported, Stream};
 use jam_proto::wire::peer::v1::{PresenceSummary, SiteDelay};
 use jam_proto::wire::v1::Listener;
 use tokio::time::Instant;
 
 use super::{AUDIENCE_TTL, Measured, StreamId};
 
-/// The lead time is computed from about this many of the edges' sites. A site is one [`Party`] of
+/// The lead time is computed from about this many of the edges' sites. A site is one [`Delays`] of
 /// listeners.
 pub(super) const SAMPLE_SITES: usize = 1024;
 /// With more direct listeners, a room's lead is computed only as often as they report.
@@ -69,8 +69,8 @@ pub(super) fn resample<T>(all: &[T], count: usize) -> impl Iterator<Item = &T> {
     (1..=count).filter_map(move |nth| all.get((nth * all.len()).div_ceil(count).checked_sub(1)?))
 }
 
-pub(super) fn party(site: &SiteDelay) -> Party {
-    Party { rtt_ns: site.rtt_ns, need: Need { ns: site.need_ns, is_unsteady: site.is_unsteady } }
+pub(super) fn party(site: &SiteDelay) -> Delays {
+    Delays { rtt_ns: site.rtt_ns, need: Need { ns: site.need_ns, is_unsteady: site.is_unsteady } }
 }
 
 /// Counts a key down, and removes it at zero.
@@ -190,7 +190,7 @@ impl RoomPresence {
     }
 
     /// Samples about `count` of the edges' sites. Each edge is weighted by its number of sites.
-    pub fn sample_edges(&self, count: usize) -> impl Iterator<Item = Party> {
+    pub fn sample_edges(&self, count: usize) -> impl Iterator<Item = Delays> {
         let all = self.edge_sites().max(count);
         let share = move |sites: u32| (sites as usize * count).div_ceil(all);
         self.summaries.values().flat_map(move |it| resample(&it.delays, share(it.sites))).map(party)
@@ -200,7 +200,7 @@ impl RoomPresence {
         let ttl = if self.listeners.len() > CROWD { CROWD_AUDIENCE_TTL } else { AUDIENCE_TTL };
         let cached = self.audience.take().filter(|(_, at)| now < *at + ttl);
         let audience = cached.unwrap_or_else(|| {
-            let mut direct = Party::of_streams(self.streams());
+            let mut direct = Delays::of_streams(self.streams());
             direct.sort_unstable_by_key(|it| it.need);
             // Sample the direct listeners at the same ratio as the edges' sites.
             let share = (direct.len() * SAMPLE_SITES).div_ceil(self.edge_sites().max(SAMPLE_SITES));

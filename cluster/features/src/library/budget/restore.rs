@@ -64,7 +64,7 @@ impl Copies {
         let changes = &self.queueing.changes;
         let free = self.blobs.space().await?.above_reserve();
         let state = changes.group.read(Shard::clone);
-        let node = changes.group.place();
+        let node = changes.group.node_id();
         let find = move || {
             let queued = soonest_first(&state).into_iter().filter(|track| lost.contains(track));
             queued.chain(lost.iter().copied()).find_map(|track| {

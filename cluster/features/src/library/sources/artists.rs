@@ -93,7 +93,7 @@ impl Sources {
 
     async fn artist_files(&self, sample: Sample) -> Result<ArtistFiles, ApiError> {
         let asked = sample.request;
-        if sample.node == self.changes.group.place() {
+        if sample.node == self.changes.group.node_id() {
             let read = Box::pin(self.artist_files_here(asked));
             return timeout(TIMEOUT, read).await.map_err(|_| not_responding())?;
         }

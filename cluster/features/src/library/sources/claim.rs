@@ -69,7 +69,7 @@ impl Claim {
         is_readable: bool,
     ) -> Result<Role, ApiError> {
         let changes = &sources.changes;
-        let node = changes.group.place();
+        let node = changes.group.node_id();
         let settled_role = |id: SourceId, source: &Source| {
             let is_claimed =
                 source.node != node || source.location == folder.location && !source.is_dropped;
@@ -189,7 +189,7 @@ impl Claim {
             // This node's own folder, at a new path.
             Some(MOVED_PERCENT..)
                 if source.is_dropped
-                    && source.node == sources.changes.group.place()
+                    && source.node == sources.changes.group.node_id()
                     && overlap.folder_percent >= MOVED_PERCENT =>
             {
                 return Ok(Verdict::Same);

@@ -79,7 +79,7 @@ impl Sources {
         }
 
         let node = locate(&state, item)?.node;
-        if node == self.changes.group.place() {
+        if node == self.changes.group.node_id() {
             return self.copy_here(item).await;
         }
 

@@ -213,7 +213,7 @@ impl Sources {
         side: u32,
     ) -> Result<CoverReply, ApiError> {
         let Location { source, node, song } = locate(state, item)?;
-        if node == self.changes.group.place() {
+        if node == self.changes.group.node_id() {
             return self.cover_here(item, side).await;
         }
 

@@ -64,7 +64,7 @@ impl Sources {
 
     /// The operations that drop this node's unconfigured sources, and release the orphaned ones.
     fn drops(&self, state: &Shard) -> Vec<Op> {
-        let node = self.changes.group.place();
+        let node = self.changes.group.node_id();
         let sources = || state.library().sources().map(|(_, source)| source);
 
         // A cluster that was recovered on a friend's machine gives it the founder's node id. Nobody
@@ -90,7 +90,7 @@ impl Sources {
         };
 
         let node_ids =
-            Vec::from_iter(self.changes.group.status().members.iter().map(|it| it.place));
+            Vec::from_iter(self.changes.group.status().members.iter().map(|it| it.node_id));
         let is_read_here = |source: &Source| self.folders.iter().any(|folder| folder.reads(source));
         let orphans =
             sources().filter(|source| is_orphan(source, &node_ids) && !is_read_here(source));
@@ -100,7 +100,7 @@ impl Sources {
 
     /// The folder of one of this node's sources, also while that is offline.
     pub(super) fn reader_of(&self, source: &Source) -> Option<&Folder> {
-        let is_own = source.node == self.changes.group.place();
+        let is_own = source.node == self.changes.group.node_id();
         self.folders.iter().find(|folder| is_own && folder.reads(source))
     }
 
@@ -108,7 +108,7 @@ impl Sources {
     /// may turn up in any folder.
     pub(super) fn absent_sources(&self, state: &Shard) -> BTreeSet<SourceId> {
         let members = self.changes.group.status().members;
-        let has_left = |node| !members.is_empty() && members.iter().all(|it| it.place != node);
+        let has_left = |node| !members.is_empty() && members.iter().all(|it| it.node_id != node);
         let absent = state.library().all_sources().filter(|(_, source)| {
             !source.is_online
                 && self.reader_of(source).is_none()

@@ -184,7 +184,7 @@ impl Sources {
         within: Duration,
     ) -> Result<SongLyrics, ApiError> {
         let node = locate(state, item)?.node;
-        if node == self.changes.group.place() {
+        if node == self.changes.group.node_id() {
             let this = self.clone();
             let read = in_own_task(async move { this.lyrics_here(item).await });
             return timeout(within, read).await.map_err(|_| not_responding())?;
@@ -226,7 +226,7 @@ impl Sources {
         }
 
         if blake3::hash(&bytes) != hash.0 {
-            self.blobs.doubt(&hash);
+            self.blobs.report_corrupt(&hash);
             return Err(unavailable("their copy is damaged"));
         }
         SongLyrics::decode(&bytes[..]).map_err(unavailable)

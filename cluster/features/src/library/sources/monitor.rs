@@ -131,7 +131,7 @@ impl Job for MarkSourcesOffline {
         for source in online(group) {
             if members
                 .iter()
-                .any(|member| member.place == source.node && member.alive != Some(false))
+                .any(|member| member.node_id == source.node && member.alive != Some(false))
             {
                 continue;
             }

@@ -48,7 +48,7 @@ impl Sources {
         message: T,
     ) -> Result<(SourceFilesClient<Channel>, Request<T>), ApiError> {
         let members = self.changes.group.status().members.into_iter();
-        let member = members.filter(|member| member.place == node).max_by_key(|member| member.id);
+        let member = members.filter(|member| member.node_id == node).max_by_key(|member| member.id);
         let member = member.ok_or_else(|| no_answer(node))?;
 
         let mut request = self.changes.forwarder.links().request(message);

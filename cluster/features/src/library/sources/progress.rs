@@ -18,7 +18,7 @@ impl Sources {
     pub async fn copied_percent(&self, item: ItemId) -> Option<u32> {
         let state = self.changes.group.read(Shard::clone);
         let node = locate(&state, item).ok()?.node;
-        if node == self.changes.group.place() {
+        if node == self.changes.group.node_id() {
             return self.copied_percent_here(item);
         }
 

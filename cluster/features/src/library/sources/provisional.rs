@@ -63,7 +63,7 @@ impl Sources {
 
         let node = location.node;
         let made = async {
-            if node == self.changes.group.place() {
+            if node == self.changes.group.node_id() {
                 self.make_provisional_here(item).await?;
             } else {
                 let (mut client, request) =
@@ -130,7 +130,7 @@ impl Sources {
         let read = async {
             let state = self.changes.group.read(Shard::clone);
             let node = locate(&state, item_of(&state, track)?)?.node;
-            if node == self.changes.group.place() {
+            if node == self.changes.group.node_id() {
                 return self.read_provisional_here(request).await;
             }
 

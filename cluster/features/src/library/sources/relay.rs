@@ -42,15 +42,15 @@ impl Sources {
         state: &Shard,
         item: &Item,
     ) -> Result<Sound, ApiError> {
-        let own_node = self.changes.group.place();
+        let own_node = self.changes.group.node_id();
         let mut attempts = Vec::new();
         if let Some(track) = state.copy_of(item) {
             let request = SoundRequest { track: track.to_wire().into(), ..SoundRequest::default() };
             let mut members = self.changes.group.status().members;
-            members.retain(|member| !member.is_edge() || member.place == own_node);
+            members.retain(|member| !member.is_edge() || member.node_id == own_node);
             // This node comes first, and then the voters.
-            members.sort_by_key(|member| (member.place != own_node, !member.voter));
-            attempts.extend(members.iter().map(|member| (member.place, request.clone())));
+            members.sort_by_key(|member| (member.node_id != own_node, !member.voter));
+            attempts.extend(members.iter().map(|member| (member.node_id, request.clone())));
         }
 
         let mut failure = ApiError::Unavailable("no node can read this song; try again".to_owned());
@@ -76,7 +76,7 @@ impl Sources {
         node: u64,
         request: SoundRequest,
     ) -> Result<SoundChunk, ApiError> {
-        if node == self.changes.group.place() {
+        if node == self.changes.group.node_id() {
             return self.read_sound_here(request).await;
         }
         let (mut client, request) = self.call(node, request)?;

@@ -27,9 +27,9 @@ impl Sources {
     /// Asks every node, since one may have a folder that is not in the catalog yet.
     pub async fn reports(&self, request: ScanReportRequest) -> Reports {
         let mut nodes: BTreeSet<_> =
-            self.changes.group.status().members.iter().map(|member| member.place).collect();
+            self.changes.group.status().members.iter().map(|member| member.node_id).collect();
         // A node that has just started knows no members yet.
-        nodes.insert(self.changes.group.place());
+        nodes.insert(self.changes.group.node_id());
 
         let asked: Vec<_> =
             nodes.iter().map(|node| self.reports_of(*node, request.clone())).collect();
@@ -57,7 +57,7 @@ impl Sources {
         }
 
         let mut nodes = self.changes.group.read(nodes_with_online_sources);
-        nodes.remove(&self.changes.group.place());
+        nodes.remove(&self.changes.group.node_id());
         let request = ScanReportRequest { scan_folders: true, ..Default::default() };
         // A node that does not answer catches up at its next scan.
         join_all(nodes.iter().map(|node| self.reports_of(*node, request.clone()))).await;
@@ -68,7 +68,7 @@ impl Sources {
         node: u64,
         request: ScanReportRequest,
     ) -> Result<Vec<SourceStatus>, ApiError> {
-        if node == self.changes.group.place() {
+        if node == self.changes.group.node_id() {
             return Ok(self.reports_here(&request));
         }
         let (mut client, request) = self.call(node, request)?;
@@ -79,7 +79,7 @@ impl Sources {
     /// empty name stands for all.
     pub(super) fn reports_here(&self, request: &ScanReportRequest) -> Vec<SourceStatus> {
         let library = self.changes.group.read(|state| state.library().clone());
-        let node = self.changes.group.place();
+        let node = self.changes.group.node_id();
 
         let mut reports = Vec::new();
         for folder in self.folders.iter() {

@@ -40,7 +40,7 @@ impl Sources {
     }
 
     async fn verify_at(&self, node: u64, items: SourceItems) -> Result<SourceItems, ApiError> {
-        if node == self.changes.group.place() {
+        if node == self.changes.group.node_id() {
             return timeout(VERIFY_TIMEOUT, self.verify_here(items))
                 .await
                 .map_err(|_| not_responding())?;

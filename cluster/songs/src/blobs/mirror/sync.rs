@@ -222,7 +222,7 @@ impl Blobs {
         let put = mirror.with_timeout(mirror.timing.stalled_after + time_limit, put).await;
         if matches!(put, Err(MirrorError::Unread(_))) {
             // The local copy is verifying at once, and repaired if necessary.
-            self.doubt(&id);
+            self.report_corrupt(&id);
         }
         put?;
 

@@ -90,7 +90,7 @@ impl NodeIdentity {
 /// Checks that a certificate, which a trusted CA has signed, names a node of this cluster.
 fn verify_node_name(cluster: &ClusterName, certificate: &CertificateDer<'_>) -> Result<(), Error> {
     let contents = Contents::parse(certificate).ok_or(CertificateError::BadEncoding)?;
-    let name = NodeName::judge(cluster, &contents.uris);
+    let name = NodeName::validate(cluster, &contents.uris);
     name.map_err(|wrong| CertificateError::Other(OtherError(Arc::new(wrong))))?;
     Ok(())
 }

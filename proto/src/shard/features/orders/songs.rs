@@ -293,6 +293,6 @@ pub(super) fn expect_entry_fits(
     let room = &core.rooms[act.code];
 
     let song = Some(song.clone());
-    let kind = room.judge(&command, act.by, song, act.times.effective_in(room))?;
+    let kind = room.validate(&command, act.by, song, act.times.effective_in(room))?;
     kind.map_or(Ok(()), |kind| core.expect_within_limits(act.code, &kind, act.by))
 }

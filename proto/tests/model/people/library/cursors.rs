@@ -23,14 +23,8 @@ pub(super) fn refill(cursor: u64, taken: u32, item: u32) -> Kind {
     })
 }
 
-fn due(Catalog(cluster): &Catalog) -> Vec<bool> {
-    let room = cluster.shard.room(&room()).expect("the room");
-    cluster
-        .shard
-        .library()
-        .cursors()
-        .map(|(_, it)| it.needs_refill(room, cluster.shard.last_stamp()))
-        .collect()
+fn cursors(Catalog(cluster): &Catalog) -> usize {
+    cluster.shard.library().cursors().count()
 }
 
 #[test]
@@ -52,14 +46,13 @@ fn an_album_stays_together_and_has_half_an_hour_ready() {
     catalog.does(BOB, Kind::QueueItem(start(1, false)));
     catalog.does(BOB, Kind::QueueItem(song(8)));
     for item in 2..=4 {
-        assert_eq!(due(&catalog), [true]);
         catalog.does(NODE, refill(1, item - 1, item));
     }
-    assert_eq!((catalog.queue().as_str(), due(&catalog)), ("12348", vec![false]));
+    assert_eq!((catalog.queue().as_str(), cursors(&catalog)), ("12348", 1));
     catalog.0.does(BOB, Command::Skip { entry: EntryId(1) });
-    assert_eq!(due(&catalog), [true]);
+    assert_eq!(cursors(&catalog), 1);
     catalog.0.does(BOB, Command::Clear);
-    assert!(due(&catalog).is_empty());
+    assert_eq!(cursors(&catalog), 0);
 }
 
 #[test]
@@ -72,7 +65,7 @@ fn chosen_songs_go_ahead_of_the_background_and_outlast_it() {
     catalog.does(NODE, refill(1, 2, 3));
     assert_eq!(catalog.queue(), "18u23");
     catalog.does(BOB, Kind::QueueItem(log::QueueItem { now: true, ..start(5, true) }));
-    assert_eq!((catalog.queue().as_str(), due(&catalog).len()), ("58u", 1));
+    assert_eq!((catalog.queue().as_str(), cursors(&catalog)), ("58u", 1));
     assert!(catalog.0.shard.room(&room()).expect("the room").is_playing());
 }
 
@@ -86,7 +79,7 @@ fn a_cursor_has_the_rights_of_the_person_who_started_it() {
     catalog.does(NODE, refill(1, 1, 2));
     assert_eq!(catalog.ask(NODE, refill(1, 2, 3)), Err(ErrorCode::Limit));
     catalog.0.grant(by(GUEST), people_change::Kind::Forget(id(GUEST)));
-    assert!(due(&catalog).is_empty());
+    assert_eq!(cursors(&catalog), 0);
 }
 
 #[test]

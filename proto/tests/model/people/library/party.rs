@@ -264,7 +264,7 @@ fn a_removed_machine_loses_its_rights_until_it_joins_again() {
     catalog.0.grant(by(SAM), invite(23, &Purpose::Operator));
     catalog.0.grant(Actor::Admin, invite(24, &Purpose::Account));
 
-    catalog.0.apply(Op::RemoveNode(log::RemoveNode { place: 2, holder: 2, staying: vec![1] }));
+    catalog.0.apply(Op::RemoveNode(log::RemoveNode { node_id: 2, holder: 2, staying: vec![1] }));
     let shard = &catalog.0.shard;
     let is_open = |number| shard.is_invite_open(InviteId([number; 16]), shard.last_stamp(), 0);
     assert_eq!([22, 23, 24].map(is_open), [false, false, true]);

@@ -174,10 +174,10 @@ fn a_late_last_song_tells_the_authors_of_what_it_drops() {
 
     assert_eq!(jam.heard(), None);
     assert!(jam.history().is_empty());
-    let told = Vec::from_iter(
+    let reported = Vec::from_iter(
         jam.shard.orders().removed_requests(&code()).iter().map(|row| row.by.name()),
     );
-    assert_eq!(told, [CAT]);
+    assert_eq!(reported, [CAT]);
     assert_eq!(jam.misses(), ["the evening was over before the announcement 'Last orders'"]);
 }
 

@@ -3,11 +3,10 @@
 
 use std::collections::VecDeque;
 
-use jam_proto::place;
+use jam_proto::node_id;
 use jam_proto::wire::v1::TimeReply;
 
 use crate::net::news::News;
-use crate::net::node_id;
 
 /// The filter averages over past bursts, so the edge's worst bound in this window counts, ns.
 const WINDOW_NS: i64 = 30_000_000_000;
@@ -41,7 +40,7 @@ impl EdgeTime {
         let leader = node_id::from_wire(leader)?;
         self.leader = Some(leader);
         let before = std::mem::replace(&mut self.term_and_epoch, (term, epoch));
-        (before != (term, epoch)).then(|| News::Leader { node: place::of(leader), term, epoch })
+        (before != (term, epoch)).then(|| News::Leader { node: node_id::of(leader), term, epoch })
     }
 
     /// What to add to the bound against the edge, ns. It grows while the edge is silent, because

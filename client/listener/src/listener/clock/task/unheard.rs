@@ -5,12 +5,11 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use jam_link::{Address, NoAnswer};
-use jam_proto::place;
+use jam_proto::node_id;
 use jam_proto::wire::v1::TimeReply;
 use tokio::time::Instant;
 
 use crate::net::news::Unheard;
-use crate::net::node_id;
 
 /// The silence is reported after this time. Elections take less, and users have not started to
 /// wonder yet.
@@ -59,7 +58,7 @@ impl LeaderSilence {
         self.answered.insert(address.clone(), now);
         let address = Address::parse(&reply.leader_address).ok();
         let leader = node_id::from_wire(reply.leader).zip(address);
-        self.named = leader.map(|(id, address)| NamedLeader { node: place::of(id), address });
+        self.named = leader.map(|(id, address)| NamedLeader { node: node_id::of(id), address });
     }
 
     /// Records that a node did not answer.

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use jam_link::Address;
-use jam_proto::place;
+use jam_proto::node_id;
 use tokio::time::Instant;
 
 /// A node that failed or was outdated comes last for this long.
@@ -34,7 +34,7 @@ pub struct Ranked {
 
 impl Ranked {
     pub(crate) fn is_edge(&self) -> bool {
-        self.id.is_some_and(place::is_edge)
+        self.id.is_some_and(node_id::is_edge)
     }
 
     /// Compares the ids too, because a node may have several addresses.
@@ -58,7 +58,7 @@ impl Ranking {
     pub fn describe(&self, address: &Address) -> Ranked {
         let id = self.ids.get(address).copied();
         let leads = self.leader.as_ref().is_some_and(|(leader, _)| Some(*leader) == id);
-        let fit = match (&self.entry, id.is_some_and(place::is_edge)) {
+        let fit = match (&self.entry, id.is_some_and(node_id::is_edge)) {
             (Some(entry), true) if entry == address => Fit::Entry,
             (Some(_), true) | (None, false) => Fit::SameKind,
             (Some(_), false) if leads => Fit::LastResort,
@@ -97,7 +97,7 @@ mod tests {
                 ids: all.iter().cloned().zip(ids).collect(),
                 ..Ranking::default()
             };
-            ranking.sort(&all, None).iter().filter_map(|node| node.id.map(place::of)).collect()
+            ranking.sort(&all, None).iter().filter_map(|node| node.id.map(node_id::of)).collect()
         };
         let orders: BTreeSet<Vec<u64>> = (0..100).map(order).collect();
         assert_eq!(orders, BTreeSet::from([vec![4, 3, 5, 2, 1], vec![4, 5, 3, 2, 1]]));

@@ -21,13 +21,13 @@ fn running(log: &Log, secs: i64, bound_ns: i64) -> Reading {
         shared: at(secs),
         epoch: 1,
         continued: true,
-        doubt: Doubt::new(bound_ns, 8_000),
+        error_bound: ErrorBound::new(bound_ns, 8_000),
         reference: log.0,
     }
 }
 
 fn stopped(log: &Log, secs: i64) -> Reading {
-    Reading { continued: false, doubt: Doubt::UNKNOWN, ..running(log, secs, 0) }
+    Reading { continued: false, error_bound: ErrorBound::UNKNOWN, ..running(log, secs, 0) }
 }
 
 #[test]
@@ -121,12 +121,12 @@ fn a_map_of_an_earlier_epoch_raises_no_floor() {
 #[test]
 fn a_reading_says_whether_the_clock_kept_running() {
     let (clock, _) = leader_at(0);
-    let reply = clock.told();
+    let reply = clock.reported();
     assert_eq!((reply.epoch, reply.continued, reply.error_bound_ns), (1, true, 0));
     let saved = clock.to_save("boot", awake(0));
-    let reply = resume(Some(&saved), "another boot", awake(0)).told();
+    let reply = resume(Some(&saved), "another boot", awake(0)).reported();
     assert_eq!((reply.epoch, reply.continued, reply.error_bound_ns), (1, false, i64::MAX));
     assert_eq!(SharedTime(reply.shared), at(3600));
-    let reply = resume(None, "boot", awake(0)).told();
+    let reply = resume(None, "boot", awake(0)).reported();
     assert_eq!((reply.epoch, reply.continued), (0, false));
 }

@@ -264,7 +264,7 @@ impl Sources {
     /// processor or release may encode the same song to other bytes.
     fn sound_tag(&self, key: u64, request: &SoundRequest) -> u64 {
         let Some(form) = Form::of(request) else { return key };
-        let node = self.changes.group.place();
+        let node = self.changes.group.node_id();
         let version = env!("CARGO_PKG_VERSION");
         let form = format!("{key} {form:?} {node} {version}");
         hash(&[form.as_bytes()])

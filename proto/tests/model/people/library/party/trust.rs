@@ -225,7 +225,7 @@ impl Catalog {
 
     fn remove_machine(&mut self, node: u64) {
         self.0.apply(Op::RemoveNode(log::RemoveNode {
-            place: node,
+            node_id: node,
             holder: node,
             staying: vec![],
         }));

@@ -1,7 +1,7 @@
 //! Real music has cases that synthetic songs lack. The songs of a folder are played in full, and
 //! with planted faults.
 //!
-//! `SONGS=~/Music cargo test -p jam-ear --test judge -- --ignored --nocapture real`
+//! `SONGS=~/Music cargo test -p jam-ear --test checker -- --ignored --nocapture real`
 
 use std::path::PathBuf;
 

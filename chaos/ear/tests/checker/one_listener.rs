@@ -226,8 +226,8 @@ fn a_song_of_a_millisecond_is_not_damage() {
         assert_clean(&hear(&[&one, &two, &short], &play(&short)), "as it should be");
         let heard = hear(&[&one, &two, &short], &play(&foreign));
         // After the last song, a player's fade may last as long.
-        let is_told = heard.damage.len() + heard.jumps.len() > 0;
-        assert_eq!(is_told, follows, "other sound of the same length");
+        let is_reported = heard.damage.len() + heard.jumps.len() > 0;
+        assert_eq!(is_reported, follows, "other sound of the same length");
     }
 }
 
