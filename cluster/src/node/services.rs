@@ -169,8 +169,12 @@ impl Parts {
             .add_service(blobs::peer_service(joined.blobs.clone()))
             .add_service(blobs::inventory_service(joined.blobs.clone()))
             .add_service(blobs::home_service(joined.blobs.clone()))
-            .add_service(songs::service(joined.blobs.clone(), self.lines.clone()))
-            .add_service(segments::service(joined.segments.clone(), receipt, self.lines.clone()));
+            .add_service(songs::service(joined.blobs.clone(), self.send_budgets.clone()))
+            .add_service(segments::service(
+                joined.segments.clone(),
+                receipt,
+                self.send_budgets.clone(),
+            ));
     }
 
     fn cluster_service(&self, joined: &Joined, reporter: Arc<Reporter>) -> ClusterService {
@@ -247,7 +251,7 @@ impl Parts {
 
     fn rooms(&self, joined: &Joined) -> RoomsService {
         RoomsService {
-            lines: self.lines.clone(),
+            send_budgets: self.send_budgets.clone(),
             encoder: AnswerEncoder::new(&self.world),
             queries: Arc::default(),
             group: joined.group.clone(),
@@ -291,7 +295,7 @@ impl Parts {
             blobs: joined.blobs.clone(),
             segments: joined.segments.clone(),
             receipt,
-            lines: self.lines.clone(),
+            send_budgets: self.send_budgets.clone(),
             intake: joined.intake.subscribe(),
             certificates: self.certificates.clone(),
             lost_lines: self.lost_lines.clone(),

@@ -64,7 +64,7 @@ async fn status(
     let status = cluster.status(call(&extensions, ClusterStatusRequest {})).await?.into_inner();
     let nodes = status.nodes.iter().map(|node| {
         json!({
-            "id": node.node_id,
+            "id": node.place,
             "address": node.address,
             "role": node.role,
             "alive": node.alive,

@@ -92,7 +92,7 @@ impl ClusterService {
     fn head(&self) -> BackupHead {
         BackupHead {
             cluster_id: self.cluster_id.clone(),
-            node_id: self.group.node_id(),
+            place: self.group.node_id(),
             version: env!("CARGO_PKG_VERSION").to_owned(),
             taken_unix: self.reporter.world.clock.unix_secs(),
             ..BackupHead::default()

@@ -8,7 +8,7 @@ use jam_engine::error::api_error::ApiError;
 use jam_engine::group::forward::{BARRIER_TIMEOUT, Forwarder, TIMEOUT_MAX, allowed, answer};
 use jam_engine::task::request;
 use jam_proto::ids::RoomCode;
-use jam_proto::shard::{Outcome, Shard};
+use jam_proto::shard::Outcome;
 use jam_proto::wire::log::v1::log_entry::Op;
 use jam_proto::wire::peer::v1::forward_server::Forward;
 use jam_proto::wire::peer::v1::{

@@ -58,7 +58,7 @@ impl ClusterService {
                 role: role(member, leader).to_owned(),
                 applied,
                 alive: is_own || (member.is_edge() && member.alive == Some(true)),
-                node_id: member.node_id,
+                place: member.node_id,
                 is_drained: is_own && (*self.group.drained().borrow() || self.group.is_outdated()),
             }
         });

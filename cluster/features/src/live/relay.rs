@@ -20,7 +20,6 @@ use jam_proto::ids::{EntryId, RoomCode};
 use jam_proto::live::{Live, chunk};
 use jam_proto::people::Actor;
 use jam_proto::phrase::Phrased;
-use jam_proto::shard::Shard;
 use jam_proto::time::Flicks;
 use jam_proto::wire::log::v1::change_live::Kind as Change;
 use jam_proto::wire::log::v1::{ChangeLive, library_change};

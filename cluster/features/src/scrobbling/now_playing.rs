@@ -34,10 +34,10 @@ struct Announcement {
 }
 
 impl NowPlaying {
-    /// Starts the task that sends the announcements.
-    pub fn start(client: ScrobbleClient, tasks: &mut JoinSet<()>) -> Self {
+    /// Also returns the task that sends the announcements.
+    pub fn new(client: ScrobbleClient) -> (Self, impl Future<Output = ()> + Send) {
         let (sender, mut waiting) = mpsc::channel(WAITING_MAX);
-        tasks.spawn(async move {
+        let task = async move {
             let mut sending = JoinSet::new();
             while let Some(Announcement { person, listen }) = waiting.recv().await {
                 if sending.len() >= PEOPLE_AT_ONCE {
@@ -45,8 +45,8 @@ impl NowPlaying {
                 }
                 sending.spawn(send(client.clone(), person, listen));
             }
-        });
-        Self(sender)
+        };
+        (Self(sender), task)
     }
 
     pub fn announce(&self, state: &Shard, person: PersonId, listen: Listen) {

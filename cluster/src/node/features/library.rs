@@ -93,7 +93,7 @@ impl Parts {
             changes: changes.clone(),
             sources: sources.clone(),
             // The send budgets of the node's connections.
-            lines: self.lines.clone(),
+            send_budgets: self.send_budgets.clone(),
         });
         routes.add_http(relay.clone().route());
         relay

@@ -31,7 +31,8 @@ impl Parts {
         };
 
         let leader = self.leader(&changes.group);
-        let now_playing = NowPlaying::start(client.clone(), tasks);
+        let (now_playing, sending) = NowPlaying::new(client.clone());
+        tasks.spawn(sending);
         tasks.spawn(leader.clone().repeat(AnnounceSongs::new(now_playing.clone())));
         tasks.spawn(leader.repeat(SendListens::new(client.clone())));
 

@@ -58,7 +58,7 @@ impl PendingAdmission {
         self.caller
             .visit
             .enter(Who::Client, cost)
-            .map_err(|Full| super::connection_limit_error())?;
+            .map_err(|Full| super::serve::connection_limit_error())?;
         Credential::Own(principal).charge(people, &self.caller.tasks);
         Ok(())
     }
@@ -84,7 +84,10 @@ impl PendingAdmission {
         };
         people.allows(&principal, Need::Read)?;
 
-        self.caller.visit.enter(who, call.cost).map_err(|Full| super::connection_limit_error())?;
+        self.caller
+            .visit
+            .enter(who, call.cost)
+            .map_err(|Full| super::serve::connection_limit_error())?;
         let may_write = people.allows(&principal, Need::Write);
         Ok(Admitted { who: Requester::new(people.clone(), principal), may_write })
     }

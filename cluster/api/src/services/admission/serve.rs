@@ -123,7 +123,7 @@ fn not_found() -> Response {
     text_response(StatusCode::NOT_FOUND, Phrased::other("there is nothing under this path"))
 }
 
-fn connection_limit_error() -> ApiError {
+pub(super) fn connection_limit_error() -> ApiError {
     let message = "this node has reached its connection limit (--max-connections); try another one";
     ApiError::Unavailable(message.to_owned())
 }

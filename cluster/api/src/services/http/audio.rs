@@ -64,7 +64,7 @@ pub(super) async fn original(
 
     let head = song.head().await;
     let media_type = song_type(&head, &codec);
-    let budget = pages.lines.of(RemoteAddress::of(&extensions));
+    let budget = pages.send_budgets.of(RemoteAddress::of(&extensions));
     let chunks = song.bytes(part.first, part.end - part.first);
     let body = Body::from_stream(budget.sound(CHUNK_BYTES_MAX, chunks));
     part.respond(body, media_type, &track.to_string())
@@ -112,7 +112,7 @@ pub(super) async fn manifest_json(
     };
 
     let manifest = pack.manifest();
-    let budget = pages.lines.of(RemoteAddress::of(&extensions));
+    let budget = pages.send_budgets.of(RemoteAddress::of(&extensions));
     let _source = budget.source(manifest.segments().len() * SEGMENT_JSON_BYTES).await;
     let segments = manifest.segments().iter().map(|segment| {
         let SegmentInfo { hash, first_frame, frames, preroll_frames, .. } = segment;
@@ -153,7 +153,7 @@ pub async fn segment(State(pages): State<Arc<Pages>>, request: Request) -> Respo
     let Ok(index) = index.parse() else { return invalid_path() };
     let Some(expected_hash) = parse_hash(hash) else { return invalid_path() };
 
-    let budget = pages.lines.of(RemoteAddress::of(request.extensions()));
+    let budget = pages.send_budgets.of(RemoteAddress::of(request.extensions()));
     let load = async {
         // The whole segment stays in memory until it is sent, even if only a range is requested.
         let length = pages.segments.length(rendition, index).await?;
@@ -197,7 +197,7 @@ pub(super) async fn pcm(
     let Some(rendition) = parse_rendition(&name, &quality) else { return invalid_path() };
     let Some(expected_hash) = parse_hash(&hash) else { return invalid_path() };
 
-    let budget = pages.lines.of(RemoteAddress::of(&extensions));
+    let budget = pages.send_budgets.of(RemoteAddress::of(&extensions));
     let load = async {
         let length = pages.segments.pcm_length(rendition, index).await?;
         let source = budget.source(length).await;
