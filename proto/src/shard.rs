@@ -205,7 +205,8 @@ impl Shard {
         applied
     }
 
-    /// Like [`Self::apply`], but a rejection keeps its phrase.
+    /// Like [`Self::apply`], but a rejection keeps its phrase, for the caller who waits for it.
+    /// Snapshots and recorded histories have no phrases.
     pub fn apply_phrased(&mut self, term: u64, entry: &log::LogEntry) -> Applied {
         let times = self.stamp(term, entry);
         self.features.playlists.expire_trash(&mut CoreEditor(&mut self.core), times.aged);

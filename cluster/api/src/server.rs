@@ -4,9 +4,6 @@
 //!
 //! This layer lies below all services and limits what one client may use: connections, streams per
 //! connection, header size, frames, requests, and the time that it may take to authenticate.
-//!
-//! Some released names call an unauthenticated connection a *stranger*, and the state of a
-//! connection a *visit*. Variables of the type `Visit` keep that name.
 
 mod answer;
 mod connection;

@@ -29,6 +29,7 @@ impl Http {
     /// Creates a client that uses no proxy, and only HTTPS unless the issuer itself has plain HTTP.
     pub fn new(issuer: &Url) -> reqwest::Result<Self> {
         // This fails only if a crypto provider is installed already, and any will do.
+        #[expect(deprecated, reason = "rustls' other provider builds a C library for minutes")]
         let _ = rustls::crypto::ring::default_provider().install_default();
 
         let client = reqwest::Client::builder()

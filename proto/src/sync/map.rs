@@ -40,8 +40,7 @@ impl SharedMap {
 pub struct MapId {
     /// The node's clock epoch.
     pub epoch: u64,
-    /// The node's raw clock when it set the map, ns. An older build does not report it, which gives
-    /// 0.
+    /// The node's raw clock when it set the map, ns.
     pub set_raw_ns: i64,
 }
 

@@ -15,6 +15,7 @@ use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 
 pub(super) async fn handshake(socket: TcpStream) -> io::Result<TlsStream<TcpStream>> {
+    #[expect(deprecated, reason = "rustls' other provider builds a C library for minutes")]
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let schemes = provider.signature_verification_algorithms.supported_schemes();
     let config = ClientConfig::builder_with_provider(provider)

@@ -31,17 +31,17 @@ impl Element {
         while open.len() <= DEPTH_MAX {
             match (reader.read_event().ok()?, open.last_mut()) {
                 (Event::Start(tag), _) => {
-                    let name = String::from_utf8_lossy(tag.local_name().as_ref()).into_owned();
+                    let name = tag.local_name().as_ref().to_owned();
                     open.push(Self { name, ..Self::default() });
                 }
                 (Event::End(_), _) => match (open.pop()?, open.last_mut()) {
                     (element, Some(parent)) => parent.children.push(element),
                     (root, None) => return Some(root),
                 },
-                (Event::Text(text), Some(element)) => element.text += &text.decode().ok()?,
-                (Event::CData(text), Some(element)) => element.text += &text.decode().ok()?,
+                (Event::Text(text), Some(element)) => element.text += &text,
+                (Event::CData(text), Some(element)) => element.text += &text,
                 (Event::GeneralRef(name), Some(element)) => {
-                    let reference = format!("&{};", name.decode().ok()?);
+                    let reference = format!("&{};", &*name);
                     element.text += unescape(&reference).as_deref().unwrap_or(&reference);
                 }
                 (Event::Eof, _) => break,

@@ -186,6 +186,7 @@ impl Cdn {
 
 async fn client(is_secure: bool) -> Result<Client> {
     // This fails only if a provider is installed already.
+    #[expect(deprecated, reason = "rustls' other provider builds a C library for minutes")]
     let _ = rustls::crypto::ring::default_provider().install_default();
     let build = move || {
         let builder = Client::builder()

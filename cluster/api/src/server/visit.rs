@@ -1,5 +1,5 @@
 //! The state of one connection: what it has authenticated as, its rate limits, and when it has to
-//! close. Its type is called [`Visit`], a name that is part of the released interface.
+//! close.
 
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicBool, Ordering};

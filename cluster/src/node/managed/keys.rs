@@ -19,7 +19,7 @@ use jam_world::World;
 
 use super::enroll::{Inviter, request};
 
-/// Renewing early leaves nodes of earlier releases, which check dates, eleven months of margin.
+/// Renewing early leaves eleven months of margin.
 const RENEW_AFTER: Duration = Duration::from_secs(30 * 24 * 3600);
 const CHECK_ROSTER_EVERY: Duration = Duration::from_secs(1);
 

@@ -28,6 +28,7 @@ pub use pair::{Pair, Unusable, certificates};
 
 /// The crypto provider for all of Jam's TLS. It is always passed explicitly, because a process's
 /// default depends on the features that other crates enable.
+#[expect(deprecated, reason = "rustls' other provider builds a C library for minutes")]
 pub fn provider() -> Arc<CryptoProvider> {
     Arc::new(ring::default_provider())
 }

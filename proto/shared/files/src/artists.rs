@@ -104,7 +104,6 @@ fn children_of_artist(xml: &str) -> BTreeMap<String, String> {
     config.allow_unmatched_ends = true;
     config.check_end_names = false;
 
-    let lower = |name: &[u8]| String::from_utf8_lossy(name).to_lowercase();
     let mut children = BTreeMap::new();
     let mut is_in_artist = false;
     // The name of the child that is being read, or empty.
@@ -115,26 +114,24 @@ fn children_of_artist(xml: &str) -> BTreeMap<String, String> {
         match event {
             Event::Eof => break,
             Event::Start(tag) if !is_in_artist => {
-                if lower(tag.local_name().as_ref()) != "artist" {
+                if tag.local_name().as_ref().to_lowercase() != "artist" {
                     break;
                 }
                 is_in_artist = true;
             }
-            Event::Start(tag) if open.is_empty() => open = lower(tag.local_name().as_ref()),
+            Event::Start(tag) if open.is_empty() => open = tag.local_name().as_ref().to_lowercase(),
             Event::End(_) if open.is_empty() => break,
             _ if open.is_empty() => {}
-            Event::End(tag) if lower(tag.local_name().as_ref()) == open => {
+            Event::End(tag) if tag.local_name().as_ref().to_lowercase() == open => {
                 children.entry(std::mem::take(&mut open)).or_insert(std::mem::take(&mut text));
             }
             // HTML that was not escaped.
             Event::Start(tag) | Event::Empty(tag) => {
-                text.extend(["<", lower(tag.local_name().as_ref()).as_str(), ">"])
+                text.extend(["<", tag.local_name().as_ref().to_lowercase().as_str(), ">"])
             }
-            Event::Text(part) => text += &String::from_utf8_lossy(&part),
-            Event::CData(part) => text += &String::from_utf8_lossy(&part),
-            Event::GeneralRef(name) => {
-                text += &decode_html_entities(&format!("&{};", String::from_utf8_lossy(&name)))
-            }
+            Event::Text(part) => text += &part,
+            Event::CData(part) => text += &part,
+            Event::GeneralRef(name) => text += &decode_html_entities(&format!("&{};", &*name)),
             _ => {}
         }
     }

@@ -84,7 +84,7 @@ fn declared_in_xml(text: &[u8]) -> Option<&'static Encoding> {
 
     let label = declaration.encoding()?.ok()?;
     // A declaration that is readable as ASCII is not in UTF-16, which this turns into UTF-8.
-    Encoding::for_label(&label).map(Encoding::output_encoding)
+    Encoding::for_label(label.as_bytes()).map(Encoding::output_encoding)
 }
 
 /// Recovers the bytes of text that a parser of tags has read as Latin-1. Returns `None` for any

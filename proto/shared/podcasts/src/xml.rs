@@ -34,7 +34,7 @@ pub(crate) fn walk(xml: &str, what: &str, visit: &mut Visitor<'_>) -> Result<(),
         let event = reader.read_event().map_err(|_| invalid("is not valid XML"))?;
         match &event {
             Event::Start(tag) => {
-                path.push(String::from_utf8_lossy(tag.name().as_ref()).to_lowercase());
+                path.push(tag.name().as_ref().to_lowercase());
                 elements += 1;
                 if path.len() > DEPTH_MAX || elements > ELEMENTS_MAX || tag.len() > TAG_BYTES_MAX {
                     return Err(invalid("has too many, too large or too deeply nested elements"));
@@ -62,8 +62,7 @@ pub(crate) fn walk(xml: &str, what: &str, visit: &mut Visitor<'_>) -> Result<(),
 pub(crate) fn attribute(tag: &BytesStart<'_>, name: &str) -> Option<String> {
     let mut all = tag.html_attributes();
     let mut all = all.with_checks(false).flatten();
-    let found =
-        all.find(|attribute| attribute.key.as_ref().eq_ignore_ascii_case(name.as_bytes()))?;
-    let value = text::unescape(String::from_utf8_lossy(&found.value).trim());
+    let found = all.find(|attribute| attribute.key.as_ref().eq_ignore_ascii_case(name))?;
+    let value = text::unescape(found.value.trim());
     if value.is_empty() { None } else { Some(value) }
 }

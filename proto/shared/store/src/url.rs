@@ -57,6 +57,7 @@ fn bucket(name: &str) -> Result<object_store::aws::AmazonS3, object_store::Error
     use object_store::{ClientConfigKey, RetryConfig};
 
     // This fails only if a provider is installed already, and any provider will do.
+    #[expect(deprecated, reason = "rustls' other provider builds a C library for minutes")]
     let _ = rustls::crypto::ring::default_provider().install_default();
 
     let mut builder = AmazonS3Builder::from_env().with_bucket_name(name);

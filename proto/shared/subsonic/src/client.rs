@@ -252,6 +252,7 @@ fn retry_after(response: &Response) -> Option<Duration> {
 /// server's origin.
 fn http_client(account: &Account) -> reqwest::Result<reqwest::Client> {
     // This fails only if a crypto provider is installed already, and any will do.
+    #[expect(deprecated, reason = "rustls' other provider builds a C library for minutes")]
     let _ = rustls::crypto::ring::default_provider().install_default();
 
     let origin = account.base.origin();

@@ -27,6 +27,7 @@ pub(crate) fn exporter(
     }
 
     // This fails only if a provider is installed already, and any provider will do.
+    #[expect(deprecated, reason = "rustls' other provider builds a C library for minutes")]
     let _ = rustls::crypto::ring::default_provider().install_default();
     let exporter = SpanExporter::builder()
         .with_http()

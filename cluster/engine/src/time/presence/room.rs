@@ -163,8 +163,8 @@ impl RoomPresence {
         first
     }
 
-    /// The highest rendition bitrate that a listener wants. A listener of an older release only
-    /// reports that it plays a rendition.
+    /// The highest rendition bitrate that a listener wants. One that names no wish, and plays
+    /// a rendition, may want any.
     pub fn wanted_kbps(&self) -> Option<u32> {
         let wanted = |listener: &Listener| match (listener.wanted_kbps, listener.kbps) {
             (0, Some(1..)) => u32::MAX,

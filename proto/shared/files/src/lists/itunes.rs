@@ -114,9 +114,9 @@ pub fn parse(xml: &str) -> Result<Library, ListError> {
                 // Skip the enclosing `<plist>` and `<dict>`.
                 let path = keys.get(2..).unwrap_or_default();
                 match element.name().as_ref() {
-                    b"key" => text.trim().clone_into(&mut key),
-                    b"true" => builder.close(path, "1")?,
-                    b"false" => builder.close(path, "0")?,
+                    "key" => text.trim().clone_into(&mut key),
+                    "true" => builder.close(path, "1")?,
+                    "false" => builder.close(path, "0")?,
                     _ => builder.close(path, text.trim())?,
                 }
 

@@ -12,10 +12,10 @@ pub(super) const DEPTH_MAX: usize = 64;
 /// Appends the text of an event, if it has any. An unknown entity stays as it is written.
 pub(crate) fn append_text(event: &Event, text: &mut String) {
     match event {
-        Event::Text(part) => *text += &String::from_utf8_lossy(part),
-        Event::CData(part) => *text += &String::from_utf8_lossy(part),
+        Event::Text(part) => *text += part,
+        Event::CData(part) => *text += part,
         Event::GeneralRef(reference) => {
-            let name = String::from_utf8_lossy(reference);
+            let name: &str = reference;
             match (reference.resolve_char_ref(), resolve_predefined_entity(&name)) {
                 (Ok(Some(letter)), _) => text.push(letter),
                 (_, Some(letter)) => *text += letter,

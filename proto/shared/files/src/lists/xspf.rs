@@ -23,7 +23,7 @@ pub(super) fn parse(xml: &str) -> Result<List, ListError> {
         let invalid = |why| syntax_error(xml, reader.buffer_position(), why);
         match event.map_err(|_| invalid("this is not valid XML"))? {
             Event::Start(element) => {
-                path.push(String::from_utf8_lossy(element.local_name().as_ref()).to_lowercase());
+                path.push(element.local_name().as_ref().to_lowercase());
                 if path[0] != "playlist" || path.len() > DEPTH_MAX {
                     return Err(invalid("this is not an XSPF playlist"));
                 }

@@ -34,7 +34,7 @@ pub(super) fn parse(xml: &str) -> Option<Markup> {
     loop {
         match reader.read_event() {
             Ok(Event::Start(element) | Event::Empty(element)) => {
-                let name = lower_case(element.local_name().as_ref());
+                let name = element.local_name().as_ref().to_ascii_lowercase();
                 if !has_root && !ROOTS.contains(&name.as_str()) {
                     return None;
                 }
@@ -43,7 +43,7 @@ pub(super) fn parse(xml: &str) -> Option<Markup> {
                 text.clear();
             }
             Ok(Event::End(element)) => {
-                builder.close(&lower_case(element.local_name().as_ref()), text.trim());
+                builder.close(&element.local_name().as_ref().to_ascii_lowercase(), text.trim());
                 text.clear();
             }
             Ok(Event::Eof) | Err(_) => break,
@@ -125,9 +125,8 @@ fn link(element: &BytesStart) -> Option<String> {
     // The check for duplicates is costly for an element with many attributes.
     attributes.with_checks(false);
     for attribute in attributes.map_while(Result::ok) {
-        if matches!(lower_case(attribute.key.as_ref()).as_str(), "href" | "src") {
-            let value = String::from_utf8_lossy(&attribute.value);
-            return Some(decode_html_entities(value.trim()).into_owned());
+        if matches!(attribute.key.as_ref().to_ascii_lowercase().as_str(), "href" | "src") {
+            return Some(decode_html_entities(attribute.value.trim()).into_owned());
         }
     }
     None
@@ -138,8 +137,4 @@ fn shortened(title: &str) -> String {
     const TITLE_CHARS_MAX: usize = 200;
 
     title.chars().take(TITLE_CHARS_MAX).collect()
-}
-
-fn lower_case(name: &[u8]) -> String {
-    String::from_utf8_lossy(name).to_ascii_lowercase()
 }

@@ -46,7 +46,7 @@ pub struct Upgradable {
 pub struct Declined {
     /// The whole request, to be sent over HTTP/2.
     pub request: Request<Body>,
-    /// False if a node refused this caller. True for an older node, or a proxy that only passes
+    /// False if a node refused this caller. True for a proxy that only passes
     /// gRPC.
     pub is_unsupported: bool,
 }

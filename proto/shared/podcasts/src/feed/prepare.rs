@@ -85,7 +85,7 @@ fn of_xml(source: &str) -> Result<Prepared, Error> {
                 extras.open(name, tag);
             }
             Event::Text(_) | Event::GeneralRef(_) => content += &text::unescape(raw),
-            Event::CData(data) => content += &String::from_utf8_lossy(data),
+            Event::CData(data) => content += data,
             Event::End(_) => extras.close(name, std::mem::take(&mut content).trim()),
             _ => {}
         }

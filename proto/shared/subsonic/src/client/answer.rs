@@ -52,11 +52,10 @@ fn xml_error(body: &str) -> Option<Value> {
     let mut reader = quick_xml::Reader::from_str(body);
     loop {
         match reader.read_event().ok()? {
-            Event::Start(tag) | Event::Empty(tag) if tag.local_name().as_ref() == b"error" => {
+            Event::Start(tag) | Event::Empty(tag) if tag.local_name().as_ref() == "error" => {
                 let attribute = |name: &str| {
-                    let raw = tag.try_get_attribute(name).ok()??.value;
-                    let escaped = str::from_utf8(&raw).ok()?;
-                    let unescaped = quick_xml::escape::unescape(escaped).ok()?;
+                    let escaped = tag.try_get_attribute(name).ok()??.value;
+                    let unescaped = quick_xml::escape::unescape(&escaped).ok()?;
                     Some(unescaped.into_owned())
                 };
                 let error = json!({ "code": attribute("code")?, "message": attribute("message") });
