@@ -86,10 +86,18 @@ unpack_server() {
     rm -r "$root/download"
 }
 
+# `engines` of package.json. Debian 12's nodejs is older, so no script installs it.
+oldest_node=26
+need_node() {
+    local found advice="install Node.js $oldest_node or newer from https://nodejs.org, and put it first on the PATH"
+    found=$(node --version 2>/dev/null) || die "Node.js is missing; $advice"
+    [[ $found =~ ^v([0-9]+) && ${BASH_REMATCH[1]} -ge $oldest_node ]] || die "Node.js $found is too old; $advice"
+}
+
 # node_packages NAME@VERSION...: has npm put these into target/node, unless they are there.
 node_packages() {
     local package
-    command -v npm >/dev/null || install nodejs npm
+    need_node
     node_modules=$(mkdir -p "${CARGO_TARGET_DIR:-target}/node" && cd "${CARGO_TARGET_DIR:-target}/node" && pwd)/node_modules
     for package in "$@"; do
         ! grep -qs "\"version\": \"${package##*@}\"" "$node_modules/${package%@*}/package.json" || continue

@@ -4,10 +4,8 @@
 # unless_found PROGRAM PACKAGE...: these Debian packages, unless the program has come from elsewhere.
 unless_found() { command -v "$1" >/dev/null || say "${@:2}"; }
 
-node_debs() { unless_found node nodejs; }
-npm_debs() { node_debs; unless_found npm npm; }
 pip_debs() { say python3; python3 -c 'import ensurepip' 2>/dev/null || say python3-venv; }
-browser_debs() { npm_debs; unless_found chromium chromium; }
+browser_debs() { unless_found chromium chromium; }
 sound_server_debs() { say libasound2-plugins pulseaudio-utils; }
 
 fault_debs() {
@@ -20,16 +18,16 @@ debian_packages() {
     # The programs of an earlier build need these libraries too. iproute2 sets up each test's network.
     [[ $1 =~ ^(format|page)$ ]] || say "${build_packages[@]:?}" iproute2
     case $1 in
-    check) npm_debs; pip_debs; unless_found git git; unless_found shellcheck shellcheck ;;
-    page) say ffmpeg; node_debs ;;
+    check) pip_debs; unless_found git git; unless_found shellcheck shellcheck ;;
+    page) say ffmpeg ;;
     compat | fuzz-targets) say python3 ;;
-    unit | compute) say ffmpeg lame python3; fault_debs; node_debs ;;
+    unit | compute) say ffmpeg lame python3; fault_debs ;;
     changed) say ffmpeg lame ;;
     journeys) say curl ffmpeg python3 ;;
-    processes) say age curl dbus-bin dbus-daemon ffmpeg git python3 xz-utils; fault_debs; node_debs; pip_debs ;;
+    processes) say age curl dbus-bin dbus-daemon ffmpeg git python3 xz-utils; fault_debs; pip_debs ;;
     app-journey) say ffmpeg python3; browser_debs ;;
     app | daily) say ffmpeg libfaketime python3; browser_debs; pip_debs ;;
-    subsonic) say ffmpeg; npm_debs; pip_debs ;;
+    subsonic) say ffmpeg; pip_debs ;;
     eavesdrop) say tcpdump ;;
     scenarios | all-scenarios | planted) say ffmpeg python3; fault_debs ;;
     realtime) say curl ffmpeg python3; browser_debs; sound_server_debs ;;
@@ -92,8 +90,10 @@ need_home_assistant() {
 need_tools() {
     case $1 in
     check) need_linters; need_cargo_deny ;;
-    build | only | changed | unit | compute | plans | journeys) need_nextest ;;
-    processes) need_nextest; need_yt_dlp; unpack_server caddy; unpack_server nginx; unpack_server pebble ;;
+    page) need_node ;;
+    build | only | changed | plans | journeys) need_nextest ;;
+    unit | compute) need_node; need_nextest ;;
+    processes) need_node; need_nextest; need_yt_dlp; unpack_server caddy; unpack_server nginx; unpack_server pebble ;;
     app-journey) need_puppeteer ;;
     app | daily) need_puppeteer; need_oidc_provider; need_lrclib_client; unpack_server nginx ;;
     subsonic) need_subsonic_software ;;

@@ -37,7 +37,7 @@ expect_listed() {
     [ -z "$missing" ] || die "scripts/test.d/$1 names tests that do not exist: $missing"
 }
 
-page_tests() { node --import ./client/web/tests/page/platform.js --test --test-reporter=spec "$@"; }
+page_tests() { node --test --test-reporter=spec "$@"; }
 
 # suites JOBS FILE...: runs browser suites, so many at a time. Each prints its output when it has ended.
 suites() {

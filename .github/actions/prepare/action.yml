@@ -6,5 +6,5 @@ runs:
     - run: git config --global --add safe.directory "$PWD" && rustup component add clippy rustfmt
       shell: bash
     - uses: actions/setup-node@v4
-      with: { node-version: 20 }
+      with: { node-version: 26 }
     - uses: mamba-org/setup-micromamba@v2

@@ -1,12 +1,11 @@
 // The npm client subsonic-api against the node that test_clients.py has started. Arguments: its URL and an app password.
 import assert from 'node:assert/strict';
-import { webcrypto } from 'node:crypto';
 import { createRequire } from 'node:module';
 
 // Only `require` looks in NODE_PATH.
 const { default: Subsonic } = await import(createRequire(import.meta.url).resolve('subsonic-api'));
 const [url, password] = process.argv.slice(2);
-const connect = (options) => new Subsonic({ url, crypto: webcrypto, ...options });
+const connect = (options) => new Subsonic({ url, ...options });
 const titles = (songs) => songs.map((song) => song.title);
 
 for (const options of [{ auth: { username: 'ann', password } }, { auth: { apiKey: password }, post: true }]) {

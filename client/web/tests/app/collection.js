@@ -4,7 +4,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, truncateSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { deflateSync, gzipSync } from 'node:zlib';
+import { crc32, deflateSync } from 'node:zlib';
 
 /** Puts the test collection into `dir`/Music, and returns its manifest. */
 export function copyCollection(dir) {
@@ -41,8 +41,6 @@ export const GENRES = ['Indie', 'Soul', 'Electronic', 'Classical', 'Ambient', 'J
 
 const EXPLICIT_TAG = Buffer.from('ID3\x04\0\0\0\0\0\x1bTXXX\0\0\0\x11\0\0\0ITUNESADVISORY\x001');
 
-/** Reads the checksum from gzip's trailer, since Node.js 18 has no `zlib.crc32`. */
-const crc32 = (data) => gzipSync(data, { level: 0 }).subarray(-8).readUInt32LE();
 export const name = (n) => `${FIRST[n % FIRST.length]} ${SECOND[n % SECOND.length]}`;
 const words = (...numbers) => Buffer.from(Uint32Array.from(numbers).buffer);
 const chunk = (id, data) => Buffer.concat([Buffer.from(id), words(data.length), data, Buffer.alloc(data.length % 2)]);

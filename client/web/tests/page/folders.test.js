@@ -1,12 +1,10 @@
 // Which dropped files are songs, and in which order they are queued.
 
 import assert from 'node:assert/strict';
-import { File } from 'node:buffer';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { AlbumOrder, findFiles, songsAmong } from '../../state/folders.js';
 
-globalThis.File = File;
 const findSongs = async (dropped) => songsAmong(await findFiles(dropped));
 const file = (path) => Object.assign(new File(['.'], path.split('/').at(-1)), { webkitRelativePath: path });
 

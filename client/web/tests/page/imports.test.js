@@ -1,7 +1,6 @@
 // Which dropped files are imported, how a preview is saved, and what becomes of the songs that were not found.
 
 import assert from 'node:assert/strict';
-import { webcrypto } from 'node:crypto';
 import { beforeEach, test } from 'node:test';
 import { keep } from '../../kept.js';
 import { previewImport } from '../../net/imports.js';
@@ -9,7 +8,6 @@ import { partsOf, savePart, withMatch } from '../../state/imports.js';
 import { listsAmong } from '../../state/list-files.js';
 import { addWishes, missingCsv, missingSongs, planWishes } from '../../state/missing-songs.js';
 
-globalThis.crypto ??= webcrypto;
 beforeEach(() => keep('imports', ''));
 
 const numbers = (count) => Array.from({ length: count }, (_, index) => index);
