@@ -162,13 +162,17 @@ need_subsonic_software() {
     node_packages subsonic-api@3.3.1
 }
 
-# The release whose lints and formatting the tree satisfies. Other releases have other lints, so theirs only warn.
-checked_rust=1.95
+# The oldest release that builds Jam, and the one whose lints and formatting the tree satisfies. Newer ones only warn.
+checked_rust=1.100
 is_checked_rust() { [[ $(rustc --version) = "rustc $checked_rust."* ]]; }
 
 need_rust() {
     command -v cargo >/dev/null || PATH=$PATH:${CARGO_HOME:-$HOME/.cargo}/bin
     command -v cargo >/dev/null || die "Rust is missing; see https://rustup.rs"
+    local found
+    found=$(rustc --version | cut -d' ' -f2)
+    printf '%s\n' "$checked_rust" "$found" | sort -CV ||
+        die "Rust $found is too old, because Jam needs $checked_rust; run: rustup update stable"
     # The scripts look for programs there, whatever `build.target-dir` the user has configured. CARGO_TARGET_DIR overrides both.
     export CARGO_BUILD_TARGET_DIR=$PWD/target
     # `--version` names it. Only the programs themselves are built again when it changes, not their libraries.
@@ -182,6 +186,12 @@ need_rust() {
         # It turns lints that deny into warnings. Unlike RUSTFLAGS, a wrapper shares the dependencies with plain cargo commands.
         export RUSTC_WORKSPACE_WRAPPER=$PWD/scripts/test.d/compile-and-lint
     fi
+}
+
+# need_standard_library TRIPLE: for a build for another system.
+need_standard_library() {
+    [ -d "$(rustc --print target-libdir --target "$1")" ] || rustup target add "$1" >&2 ||
+        die "could not install Rust's standard library for $1; that needs rustup and its downloads"
 }
 
 # Makes cargo use the debug build that the first party, the demo and the tests share.

@@ -7,7 +7,7 @@ on:
 permissions: { contents: read }
 defaults: { run: { shell: bash } }
 env:
-  RUSTUP_TOOLCHAIN: "1.95.0"
+  RUSTUP_TOOLCHAIN: "1.100.1"
 
 jobs:
   build:

@@ -6,14 +6,14 @@ on:
 permissions: { contents: read }
 defaults: { run: { shell: bash } }
 env:
-  RUSTUP_TOOLCHAIN: "1.95.0"
+  RUSTUP_TOOLCHAIN: "1.100.1"
 
 jobs:
   linux:
     if: github.event_name == 'push'
     runs-on: ubuntu-24.04
     # The tests need root and namespaces.
-    container: { image: "rust:1.95.0-bookworm", options: --init --privileged }
+    container: { image: "rust:1.100.1-bookworm", options: --init --privileged }
     steps:
       - uses: actions/checkout@v4
       - run: git config --global --add safe.directory "$PWD"

@@ -12,14 +12,14 @@ concurrency:
 defaults: { run: { shell: bash } }
 env:
   # `checked_rust` of scripts/lib.sh.
-  RUSTUP_TOOLCHAIN: "1.95.0"
+  RUSTUP_TOOLCHAIN: "1.100.1"
   # Each job builds at most once.
   JAM_INCREMENTAL_DIR: ""
 
 jobs:
   build:
     runs-on: ubuntu-24.04
-    container: { image: "rust:1.95.0-bookworm", options: --init }
+    container: { image: "rust:1.100.1-bookworm", options: --init }
     steps:
       - uses: actions/checkout@v4
       - uses: ./.github/actions/prepare
@@ -36,7 +36,7 @@ jobs:
 
   check:
     runs-on: ubuntu-24.04
-    container: { image: "rust:1.95.0-bookworm", options: --init }
+    container: { image: "rust:1.100.1-bookworm", options: --init }
     steps:
       - uses: actions/checkout@v4
         with: { fetch-depth: 0 }
@@ -51,7 +51,7 @@ jobs:
         stages: [compute unit sim-short journeys app-journey, processes, app, daily, subsonic eavesdrop, plans sim]
     runs-on: ubuntu-24.04
     # The tests need Debian 12, root, namespaces and loop devices.
-    container: { image: "rust:1.95.0-bookworm", options: --init --privileged --shm-size 2g, volumes: ["/dev:/dev"] }
+    container: { image: "rust:1.100.1-bookworm", options: --init --privileged --shm-size 2g, volumes: ["/dev:/dev"] }
     steps:
       - uses: actions/checkout@v4
       - uses: ./.github/actions/prepare
@@ -64,7 +64,7 @@ jobs:
     if: github.event.schedule == '17 2 * * *' || github.event_name == 'workflow_dispatch'
     needs: build
     runs-on: ubuntu-24.04
-    container: { image: "rust:1.95.0-bookworm", options: --init --privileged --shm-size 2g, volumes: ["/dev:/dev"] }
+    container: { image: "rust:1.100.1-bookworm", options: --init --privileged --shm-size 2g, volumes: ["/dev:/dev"] }
     steps:
       - uses: actions/checkout@v4
       - uses: ./.github/actions/prepare
@@ -77,7 +77,7 @@ jobs:
   full:
     if: github.event.schedule == '17 4 * * 0' || github.event_name == 'workflow_dispatch'
     runs-on: ubuntu-24.04
-    container: { image: "rust:1.95.0-bookworm", options: --init --privileged --shm-size 2g, volumes: ["/dev:/dev"] }
+    container: { image: "rust:1.100.1-bookworm", options: --init --privileged --shm-size 2g, volumes: ["/dev:/dev"] }
     steps:
       - uses: actions/checkout@v4
         with: { fetch-depth: 0 }

@@ -4,7 +4,7 @@
 # For a faster node, which takes longer and more memory to compile, add: --build-arg PROFILE=release
 ARG BASE=docker.io/library/debian:bookworm-slim
 
-FROM docker.io/library/rust:1-bookworm AS build
+FROM docker.io/library/rust:1.100-bookworm AS build
 RUN apt-get update && apt-get install -y --no-install-recommends libasound2-dev libopus-dev
 WORKDIR /src
 COPY . .

@@ -27,19 +27,6 @@ need_sysroot() {
     touch "$sysroot/complete"
 }
 
-# need_standard_library TRIPLE: as for other tools, conda-forge comes first where micromamba is installed.
-need_standard_library() {
-    local rust=$target_dir/tools/rust-$1
-    [ ! -d "$(rustc --print target-libdir --target "$1")" ] || return 0
-    if command -v micromamba >/dev/null; then
-        [ -x "$rust/bin/cargo" ] || micromamba create -qy -p "$rust" -c conda-forge rust=1.94.0 "rust-std-$1" >&2 ||
-            die "could not install Rust for $1"
-        PATH=$rust/bin:$PATH
-    else
-        rustup target add "$1" >&2 || die "could not install Rust for $1; that needs rustup or micromamba"
-    fi
-}
-
 # zig_build TRIPLE PROFILE LIBRARIES LINKER_SCRIPT
 zig_build() {
     # Debian's ALSA refers to a newer glibc, but the programs load that of the user's system.

@@ -15,13 +15,13 @@ STAND_INS = {
         mkdir -p "$debug" && ln -s "$(command -v arguments)" "$debug/jam"
     """,
     "arguments": 'printf "%s\\n" "$@"',
-    "rustc": "echo rustc 1.0.0",
+    "rustc": 'echo "rustc ${RUST_RELEASE:-1.100.0}"',
     "dpkg-query": "echo installed",
 }
 
 
 class Party(unittest.TestCase):
-    def expect_party(self, variables, program="scripts/party", fallback=None):
+    def run_party(self, variables, program="scripts/party", fallback=None):
         with tempfile.TemporaryDirectory() as folder:
             home = Path(folder).resolve()
             clone = home / "my clone"
@@ -39,11 +39,21 @@ class Party(unittest.TestCase):
 
             env = {"HOME": str(home), "PATH": f"{home}/bin:{os.environ['PATH']}"} | variables
             command = [program, *([fallback] if fallback else []), "../My Music"]
-            ran = subprocess.run(command, cwd=clone, env=env, capture_output=True, text=True, check=False)
+            return clone, subprocess.run(command, cwd=clone, env=env, capture_output=True, text=True, check=False)
 
+    def expect_party(self, variables, program="scripts/party", fallback=None):
+        clone, ran = self.run_party(variables, program, fallback)
         fallback = fallback or f"--fallback-music=bundled-tunes={clone}/docs/tunes"
         self.assertEqual(ran.stdout.splitlines(), ["host", fallback, "../My Music"], ran.stderr)
         self.assertNotIn("does not exist", ran.stderr)
+
+    def test_an_older_rust_is_refused(self):
+        _, ran = self.run_party({"RUST_RELEASE": "1.99.0"})
+        self.assertEqual((ran.returncode, ran.stdout), (1, ""))
+        self.assertIn("rustup update", ran.stderr)
+
+    def test_a_newer_rust_is_accepted(self):
+        self.expect_party({"RUST_RELEASE": "1.1000.0"})
 
     def test_cdpath_is_ignored(self):
         self.expect_party({"CDPATH": "."})
