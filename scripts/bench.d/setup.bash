@@ -20,7 +20,7 @@ compile() {
 profile_of() {
     local folder
     for folder in "${1%/*}" "${1%/examples/*}" "$target"/* "$target"/*/*; do
-        [ -d "$folder/.fingerprint" ] || continue
+        [ -e "$folder/.cargo-lock" ] || continue
         if cmp -s "$1" "$folder/${1##*/}" || cmp -s "$1" "$folder/examples/${1##*/}"; then
             folder=${folder##*/}
             say "profile ${folder/#debug/dev}"

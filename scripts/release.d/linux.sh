@@ -55,7 +55,7 @@ linux_build() {
     if [ "$2" != dev ]; then
         python3 -B scripts/release.d/order_code.py "$built" "qemu-$1" -L "$sysroot/run" >"$order"
         # Cargo links a program again if it is missing.
-        rm "$built"/deps/jamd-*
+        rm "$built"/build/jam-cluster/*/out/jamd*
         zig_build "$triple" "$2" "$libraries" "$order"
     fi
     is_portable "$built" || die "a release may need only glibc $glibc_baseline and ALSA"

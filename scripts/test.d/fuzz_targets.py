@@ -9,6 +9,7 @@ import os
 import subprocess
 import sys
 from pathlib import Path
+from typing import Any
 
 MANIFEST = "--manifest-path=chaos/fuzz/Cargo.toml"
 
@@ -24,34 +25,38 @@ def cargo(*arguments: str) -> str:
     return ran.stdout
 
 
+def artifacts(messages: str) -> list[dict[str, Any]]:
+    """What cargo's messages list as built, without the tests."""
+    parsed = map(json.loads, messages.splitlines())
+    return [
+        message for message in parsed if message["reason"] == "compiler-artifact" and not message["profile"]["test"]
+    ]
+
+
 def libraries(messages: str) -> dict[str, Path]:
     """The file of each library in cargo's messages, by crate name."""
-    built = [
-        message
-        for message in map(json.loads, messages.splitlines())
-        if message["reason"] == "compiler-artifact"
-        and message["target"]["kind"] == ["lib"]
-        and not message["profile"]["test"]
-    ]
+    built = [message for message in artifacts(messages) if message["target"]["kind"] == ["lib"]]
     # A library that build scripts use too is built twice. The programs have the optimised one.
     built.sort(key=lambda message: message["profile"]["opt_level"])
     return {message["target"]["name"]: Path(message["filenames"][-1]) for message in built}
 
 
 def main(out: Path) -> None:
-    built = libraries(sys.stdin.read())
+    workspace = sys.stdin.read()
+    built = libraries(workspace)
     if not built:
         sys.exit("the workspace did not build")
     [package] = json.loads(cargo("metadata", "--no-deps", "--format-version=1"))["packages"]
     crates = {one["name"].replace("-", "_"): one["name"] for one in package["dependencies"]}
     missing = [f"--package={name}" for crate, name in crates.items() if crate not in built]
-    built = (
-        libraries(cargo("check", *missing, f"--target-dir={out}", "--message-format=json-render-diagnostics")) | built
-    )
+    checked = cargo("check", *missing, f"--target-dir={out}", "--message-format=json-render-diagnostics")
+    built = libraries(checked) | built
+    # Each crate has a folder of its own. rustc also needs those of macros, and of a crate's other versions.
+    folders = {Path(file).parent for message in artifacts(workspace + checked) for file in message["filenames"]}
 
     rustc = ["rustc", f"--edition={package['edition']}", "--emit=metadata", "--cap-lints=warn", f"--out-dir={out}"]
     rustc += [f'--cfg=feature="{feature}"' for feature in package["features"]]
-    rustc += {f"-Ldependency={file.parent}" for file in built.values()}
+    rustc += [f"-Ldependency={folder}" for folder in sorted(folders)]
     rustc += [f"--extern={crate}={built[crate]}" for crate in crates]
     failed = []
     for target in sorted(package["targets"], key=lambda target: target["kind"] != ["lib"]):
