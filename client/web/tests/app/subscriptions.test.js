@@ -74,6 +74,16 @@ test('an OPML file is imported although it is malformed, is in UTF-16, and one o
   await ann.tap('.menu button', 'Check for new episodes');
 });
 
+test('an OPML file is read in the encoding that it declares', async () => {
+  const outline = '<outline text="Grüße aus Köln" xmlUrl="ftp://radio.example/feed"/>';
+  const file = `<?xml version="1.0" encoding="ISO-8859-1"?><opml><body>${outline}</body></opml>`;
+  writeFileSync(`${server.dir}/latin.opml`, file, 'latin1');
+  await ann.tap('#add-podcasts');
+  await chooseFiles('#opml-file', `${server.dir}/latin.opml`);
+  await ann.says('#adding-problems', 'Grüße aus Köln');
+  await ann.tap('#close-dialog');
+});
+
 test('files are uploaded as one book, in the order of their names', async () => {
   const part = (number) =>
     writeSong(`${server.dir}/book/${number}.wav`, { title: `Part ${number}`, album: 'Long Walk', secs: 10 + number });

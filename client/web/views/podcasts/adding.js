@@ -21,11 +21,9 @@ import { BookSorter } from './books.js';
  */
 
 const OPML_BYTES_MAX = 4 << 20;
-/** By the first byte of the byte order mark. */
-const ENCODINGS_BY_MARK = new Map([
-  [0xff, 'utf-16le'],
-  [0xfe, 'utf-16be'],
-]);
+/** A declaration that is readable as ASCII is not in UTF-16, whatever it says. */
+const DECLARED_ENCODING = /^\s*<\?xml[^>]*\sencoding\s*=\s*["'](?!utf)([^"']+)/i;
+const DECLARATION_BYTES_MAX = 256;
 /** The node's limit is six hours. A browser only estimates some lengths, so it refuses only what is clearly longer. */
 const PART_SECS_REFUSED = 7 * 3600;
 const METADATA_TIMEOUT_MS = 3000;
@@ -96,7 +94,7 @@ function fromFiles(signal) {
  * @param {Report} report
  */
 async function importOpml([file], { signal, say, fail }) {
-  const feeds = file.size > OPML_BYTES_MAX ? [] : feedsIn(decode(await file.arrayBuffer()));
+  const feeds = file.size > OPML_BYTES_MAX ? [] : feedsIn(await xmlText(file));
   if (feeds.length === 0) throw new Error(t('This file lists no feeds. Export your subscriptions as OPML.'));
 
   let count = 0;
@@ -114,12 +112,18 @@ async function importOpml([file], { signal, say, fail }) {
 }
 
 /**
- * The text of an XML file, which apps on Windows write in UTF-16.
- * @param {ArrayBuffer} bytes
+ * The text of an XML file. `FileReader` follows a byte order mark, then a declared encoding that it knows, then UTF-8.
+ * @param {File} file
+ * @returns {Promise<string>}
  */
-function decode(bytes) {
-  const [first] = new Uint8Array(bytes);
-  return new TextDecoder(ENCODINGS_BY_MARK.get(first) ?? 'utf-8').decode(bytes);
+async function xmlText(file) {
+  const start = await file.slice(0, DECLARATION_BYTES_MAX).text();
+  const reader = new FileReader();
+  reader.readAsText(file, DECLARED_ENCODING.exec(start)?.[1]);
+  return new Promise((resolve, reject) => {
+    reader.onload = () => resolve(String(reader.result));
+    reader.onerror = () => reject(reader.error);
+  });
 }
 
 /**
