@@ -109,13 +109,13 @@ node_packages() {
 
 # The browser driver of all tests and benchmarks.
 need_puppeteer() {
-    node_packages puppeteer-core@24.43.1
+    node_packages puppeteer-core@26.3.0
     export NODE_PATH=$node_modules
 }
 
 # The OpenID Connect provider that single sign-on is tested against.
 need_oidc_provider() {
-    node_packages oidc-provider@8.8.1
+    node_packages oidc-provider@9.17.0
     export NODE_PATH=$node_modules
 }
 
@@ -142,23 +142,24 @@ cargo_tool() {
     env -u CARGO_BUILD_TARGET_DIR cargo install --locked --debug --root "$root" "$1@$2" >&2 || die "could not install $1"
 }
 
-need_nextest() { cargo_tool cargo-nextest 0.9.132; }
+need_nextest() { cargo_tool cargo-nextest 0.9.155; }
 need_cargo_deny() { cargo_tool cargo-deny 0.19.0; }
-need_protobufjs() { node_packages protobufjs@7.5.4; }
-need_typescript() { node_packages typescript@5.9.3; }
+need_protobufjs() { node_packages protobufjs@8.8.1; }
+# For the scripts that read the page's code. TypeScript 7 lacks this API, and has one that drives its native program.
+need_typescript_api() { node_packages @typescript/typescript6@6.0.2; }
 
 need_linters() {
-    node_packages @biomejs/biome@2.6.11 @types/node@20.19.0
-    need_typescript
+    node_packages @biomejs/biome@2.6.13 @types/node@26.6.13 typescript@7.1.2
+    need_typescript_api
     need_protobufjs
-    # mypy needs the types of numpy, which the benchmarks import.
-    python_packages mypy==2.5.0 ruff==0.17.8 numpy==2.2.6
+    # mypy needs the types of numpy, which the benchmarks import. Later releases of numpy drop Debian 12's Python 3.11.
+    python_packages mypy==2.5.0 ruff==0.17.9 numpy==2.4.6
 }
 
 # Other people's Subsonic clients and server.
 need_subsonic_software() {
     python_packages py-opensonic==10.4.1 jsonschema==4.26.0 rfc3339-validator==0.1.4
-    python_packages supysonic==0.7.9 waitress==3.0.2
+    python_packages supysonic==0.8.1 waitress==3.1.1
     node_packages subsonic-api@3.3.1
 }
 

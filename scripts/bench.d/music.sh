@@ -61,7 +61,7 @@ bench_library() {
 
 benchmark subsonic "an app's sync, browsing and search through /rest; beside Supysonic (--sizes SONGS...)" --sizes 200
 bench_subsonic() {
-    python_packages supysonic==0.7.9 waitress==3.0.2
+    python_packages supysonic==0.8.1 waitress==3.1.1
     programs
     run_python subsonic --supysonic "$venv/bin" "$@"
 }

@@ -9,7 +9,7 @@ need_snapcast() {
 benchmark sync "how far apart three players sound, in ten situations (--rows); beside Snapcast" --rows steady --secs 20
 bench_sync() {
     need_snapcast
-    python_packages numpy==2.2.6
+    python_packages numpy==2.4.6
     programs jam-ear
     build_card
     TMPDIR=$out watched "$venv/bin/python" scripts/bench.d/sync.py --card "$out/card.so" --bin "$bin" --out "$out/sync" \
@@ -19,7 +19,7 @@ bench_sync() {
 benchmark bridge "snapclients behind jam bridge: skew, and the CPU for 20 of them; beside snapserver" --secs 3 --settle-secs 3 --clients 2
 bench_bridge() {
     need_snapcast
-    python_packages numpy==2.2.6
+    python_packages numpy==2.4.6
     programs jam-ear
     build_card
     "$venv/bin/python" scripts/bench.d/bridge.py --card "$out/card.so" --bin "$bin" ${runs:+"--runs=$runs"} "$@"
@@ -29,7 +29,7 @@ benchmark live "live sound from a pipe: skew, delay, and a node's CPU for ten li
 bench_live() {
     need_snapcast
     install ffmpeg
-    python_packages numpy==2.2.6
+    python_packages numpy==2.4.6
     programs jam-ear
     build_card
     "$venv/bin/python" scripts/bench.d/live.py --card "$out/card.so" --bin "$bin" ${runs:+"--runs=$runs"} "$@"
@@ -38,7 +38,7 @@ bench_live() {
 benchmark crossfade "a player's CPU with the crossfade off and on, in three minutes" --secs 14 --fade-secs 4
 bench_crossfade() {
     install ffmpeg
-    python_packages numpy==2.2.6
+    python_packages numpy==2.4.6
     programs
     build_card
     "$venv/bin/python" scripts/bench.d/crossfade.py --card "$out/card.so" --bin "$bin" ${runs:+"--runs=$runs"} "$@"
@@ -81,7 +81,7 @@ benchmark first-play "from the command to the sound of an unplayed song, and ten
 bench_first-play() {
     install ffmpeg iproute2 util-linux util-linux-extra
     peer mpd mpd
-    python_packages numpy==2.2.6
+    python_packages numpy==2.4.6
     programs
     build_card
     watched "$venv/bin/python" scripts/bench.d/first_play.py --card "$out/card.so" --bin "$bin" --dir "$out" \

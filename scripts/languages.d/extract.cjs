@@ -2,7 +2,7 @@
 
 const { readdirSync, readFileSync } = require('node:fs');
 const { posix } = require('node:path');
-const ts = require('typescript');
+const ts = require('@typescript/typescript6');
 
 /**
  * @typedef {object} Text

@@ -3,7 +3,7 @@
 //
 // It follows calls of named functions. It does not follow methods, or a shared object under another name.
 
-const ts = require('typescript');
+const ts = require('@typescript/typescript6');
 
 /** Keeps `visit.state.name` and `visit.may('add')` whole, and shortens `sound.speaker.list` to `sound.speaker`. */
 const SHARED = /^(?:visit\.(?:(?:state|room)\.)?|(?:sound|nodes|offline|player)\.)\w+(?:\('\w+'\))?/;

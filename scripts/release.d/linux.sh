@@ -43,7 +43,7 @@ zig_build() {
 linux_build() {
     local triple=$1-unknown-linux-gnu libraries order
     install gcc pkg-config python3 qemu-user
-    python_packages cargo-zigbuild==0.24.1 ziglang==0.15.2
+    python_packages cargo-zigbuild==0.25.1 ziglang==0.17.1
     need_standard_library "$triple"
     need_sysroot "$1"
     libraries=$sysroot/link/usr/lib/$1-linux-gnu

@@ -44,7 +44,7 @@ debian_packages() {
     esac
 }
 
-need_numpy() { python_packages numpy==2.2.6; }
+need_numpy() { python_packages numpy==2.4.6; }
 
 # Only this program joins the PATH, and not the environment's Python.
 need_yt_dlp() {
@@ -72,7 +72,7 @@ need_maloja() {
     [ ! -x "$home/bin/maloja" ] || return 0
     [ -x "$home/bin/pip" ] || micromamba create -qy -p "$home" -c conda-forge python=3.12 pip ||
         die "could not install Python 3.12 with micromamba"
-    "$home/bin/pip" install --quiet --disable-pip-version-check malojaserver==3.2.9 || die "pip could not install Maloja"
+    "$home/bin/pip" install --quiet --disable-pip-version-check malojaserver==3.2.13 || die "pip could not install Maloja"
 }
 
 # Home Assistant needs Python 3.14. The three packages after it are those of its assistant, and the Cast stand-in needs
@@ -81,8 +81,8 @@ need_home_assistant() {
     local home=${target:?}/tools/home-assistant
     [ -x "$home/bin/pip" ] || micromamba create -qy -p "$home" -c conda-forge python=3.14 pip ||
         die "could not install Python 3.14 with micromamba"
-    "$home/bin/pip" install --quiet --disable-pip-version-check mypy==2.5.0 homeassistant==2026.12.4 \
-        gazetteer-matcher==1.1.0 hassil==3.13.1 home-assistant-intents==2026.12.1 PyChromecast==14.1.1 ||
+    "$home/bin/pip" install --quiet --disable-pip-version-check mypy==2.5.0 homeassistant==2027.1.0 \
+        gazetteer-matcher==1.1.0 hassil==3.13.1 home-assistant-intents==2026.12.28 PyChromecast==14.1.1 ||
         die "pip could not install Home Assistant"
 }
 

@@ -137,7 +137,7 @@ export class LiveSound {
 
     const channels = this.#scratch.take(end - first);
     let isWhole = true;
-    for (let from = first; from < end; ) {
+    for (let from = first; from < end;) {
       const number = Math.floor(from / CHUNK_FRAMES);
       const to = Math.min(end, (number + 1) * CHUNK_FRAMES);
       const into = channels.map((channel) => channel.subarray(from - first, to - first));

@@ -80,7 +80,7 @@ export class SongBuffer {
    */
   heldUntil(ns, kbpsMin = 0) {
     const renditions = this.#renditions.filter(({ kbps }) => kbps >= kbpsMin);
-    for (let fromNs = ns; ; ) {
+    for (let fromNs = ns; ;) {
       const ends = renditions.map((rendition) => Math.min(rendition.heldUntil(fromNs), this.#validUntil(rendition)));
       const untilNs = Math.max(fromNs, ...ends);
       if (untilNs === Infinity || untilNs - OVERLAP_NS <= fromNs) return untilNs;

@@ -44,7 +44,7 @@ async function typing(text) {
 async function scrolling() {
   const { player } = await import('/web/app/state/app.js');
   const [view, frames, before, startMs] = [document.getElementById('view'), [], player.report(), performance.now()];
-  for (let ms = 0; ms < 10_000; ) {
+  for (let ms = 0; ms < 10_000;) {
     await new Promise(requestAnimationFrame);
     frames.push(performance.now() - startMs - ms);
     ms += frames.at(-1);

@@ -53,6 +53,7 @@ const TOTALS = {
  */
 export function toolbar(list) {
   const { type, within } = list.options;
+  /** @type {HTMLInputElement} */
   const input = h('input', {
     id: 'filter',
     type: 'search',
