@@ -86,10 +86,18 @@ unpack_server() {
     rm -r "$root/download"
 }
 
+# `engines` of package.json. Debian 12's nodejs is older, so no script installs it.
+oldest_node=26
+need_node() {
+    local found advice="install Node.js $oldest_node or newer from https://nodejs.org, and put it first on the PATH"
+    found=$(node --version 2>/dev/null) || die "Node.js is missing; $advice"
+    [[ $found =~ ^v([0-9]+) && ${BASH_REMATCH[1]} -ge $oldest_node ]] || die "Node.js $found is too old; $advice"
+}
+
 # node_packages NAME@VERSION...: has npm put these into target/node, unless they are there.
 node_packages() {
     local package
-    command -v npm >/dev/null || install nodejs npm
+    need_node
     node_modules=$(mkdir -p "${CARGO_TARGET_DIR:-target}/node" && cd "${CARGO_TARGET_DIR:-target}/node" && pwd)/node_modules
     for package in "$@"; do
         ! grep -qs "\"version\": \"${package##*@}\"" "$node_modules/${package%@*}/package.json" || continue
@@ -101,13 +109,13 @@ node_packages() {
 
 # The browser driver of all tests and benchmarks.
 need_puppeteer() {
-    node_packages puppeteer-core@24.43.1
+    node_packages puppeteer-core@26.3.0
     export NODE_PATH=$node_modules
 }
 
 # The OpenID Connect provider that single sign-on is tested against.
 need_oidc_provider() {
-    node_packages oidc-provider@8.8.1
+    node_packages oidc-provider@9.17.0
     export NODE_PATH=$node_modules
 }
 
@@ -134,33 +142,38 @@ cargo_tool() {
     env -u CARGO_BUILD_TARGET_DIR cargo install --locked --debug --root "$root" "$1@$2" >&2 || die "could not install $1"
 }
 
-need_nextest() { cargo_tool cargo-nextest 0.9.132; }
+need_nextest() { cargo_tool cargo-nextest 0.9.155; }
 need_cargo_deny() { cargo_tool cargo-deny 0.19.0; }
-need_protobufjs() { node_packages protobufjs@7.5.4; }
-need_typescript() { node_packages typescript@5.9.3; }
+need_protobufjs() { node_packages protobufjs@8.8.1; }
+# For the scripts that read the page's code. TypeScript 7 lacks this API, and has one that drives its native program.
+need_typescript_api() { node_packages @typescript/typescript6@6.0.2; }
 
 need_linters() {
-    node_packages @biomejs/biome@2.6.11 @types/node@20.19.0
-    need_typescript
+    node_packages @biomejs/biome@2.6.13 @types/node@26.6.13 typescript@7.1.2
+    need_typescript_api
     need_protobufjs
-    # mypy needs the types of numpy, which the benchmarks import.
-    python_packages mypy==2.5.0 ruff==0.17.8 numpy==2.2.6
+    # mypy needs the types of numpy, which the benchmarks import. Later releases of numpy drop Debian 12's Python 3.11.
+    python_packages mypy==2.5.0 ruff==0.17.9 numpy==2.4.6
 }
 
 # Other people's Subsonic clients and server.
 need_subsonic_software() {
     python_packages py-opensonic==10.4.1 jsonschema==4.26.0 rfc3339-validator==0.1.4
-    python_packages supysonic==0.7.9 waitress==3.0.2
+    python_packages supysonic==0.8.1 waitress==3.1.1
     node_packages subsonic-api@3.3.1
 }
 
-# The release whose lints and formatting the tree satisfies. Other releases have other lints, so theirs only warn.
-checked_rust=1.95
+# The oldest release that builds Jam, and the one whose lints and formatting the tree satisfies. Newer ones only warn.
+checked_rust=1.100
 is_checked_rust() { [[ $(rustc --version) = "rustc $checked_rust."* ]]; }
 
 need_rust() {
     command -v cargo >/dev/null || PATH=$PATH:${CARGO_HOME:-$HOME/.cargo}/bin
     command -v cargo >/dev/null || die "Rust is missing; see https://rustup.rs"
+    local found
+    found=$(rustc --version | cut -d' ' -f2)
+    printf '%s\n' "$checked_rust" "$found" | sort -CV ||
+        die "Rust $found is too old, because Jam needs $checked_rust; run: rustup update stable"
     # The scripts look for programs there, whatever `build.target-dir` the user has configured. CARGO_TARGET_DIR overrides both.
     export CARGO_BUILD_TARGET_DIR=$PWD/target
     # `--version` names it. Only the programs themselves are built again when it changes, not their libraries.
@@ -174,6 +187,12 @@ need_rust() {
         # It turns lints that deny into warnings. Unlike RUSTFLAGS, a wrapper shares the dependencies with plain cargo commands.
         export RUSTC_WORKSPACE_WRAPPER=$PWD/scripts/test.d/compile-and-lint
     fi
+}
+
+# need_standard_library TRIPLE: for a build for another system.
+need_standard_library() {
+    [ -d "$(rustc --print target-libdir --target "$1")" ] || rustup target add "$1" >&2 ||
+        die "could not install Rust's standard library for $1; that needs rustup and its downloads"
 }
 
 # Makes cargo use the debug build that the first party, the demo and the tests share.

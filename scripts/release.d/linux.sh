@@ -27,19 +27,6 @@ need_sysroot() {
     touch "$sysroot/complete"
 }
 
-# need_standard_library TRIPLE: as for other tools, conda-forge comes first where micromamba is installed.
-need_standard_library() {
-    local rust=$target_dir/tools/rust-$1
-    [ ! -d "$(rustc --print target-libdir --target "$1")" ] || return 0
-    if command -v micromamba >/dev/null; then
-        [ -x "$rust/bin/cargo" ] || micromamba create -qy -p "$rust" -c conda-forge rust=1.94.0 "rust-std-$1" >&2 ||
-            die "could not install Rust for $1"
-        PATH=$rust/bin:$PATH
-    else
-        rustup target add "$1" >&2 || die "could not install Rust for $1; that needs rustup or micromamba"
-    fi
-}
-
 # zig_build TRIPLE PROFILE LIBRARIES LINKER_SCRIPT
 zig_build() {
     # Debian's ALSA refers to a newer glibc, but the programs load that of the user's system.
@@ -56,7 +43,7 @@ zig_build() {
 linux_build() {
     local triple=$1-unknown-linux-gnu libraries order
     install gcc pkg-config python3 qemu-user
-    python_packages cargo-zigbuild==0.24.1 ziglang==0.15.2
+    python_packages cargo-zigbuild==0.25.1 ziglang==0.17.1
     need_standard_library "$triple"
     need_sysroot "$1"
     libraries=$sysroot/link/usr/lib/$1-linux-gnu
@@ -68,7 +55,7 @@ linux_build() {
     if [ "$2" != dev ]; then
         python3 -B scripts/release.d/order_code.py "$built" "qemu-$1" -L "$sysroot/run" >"$order"
         # Cargo links a program again if it is missing.
-        rm "$built"/deps/jamd-*
+        rm "$built"/build/jam-cluster/*/out/jamd*
         zig_build "$triple" "$2" "$libraries" "$order"
     fi
     is_portable "$built" || die "a release may need only glibc $glibc_baseline and ALSA"
