@@ -186,7 +186,8 @@ pub enum What {
     /// Files of a node were damaged while it was down.
     Damaged {
         /// The node id (`--id`), which a replacement node inherits.
-        place: u64,
+        #[serde(rename = "place")]
+        node_id: u64,
         /// A description of the damage.
         what: String,
     },

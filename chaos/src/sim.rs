@@ -13,7 +13,7 @@
 //! | A process is stopped, as by SIGSTOP | [`SimHosts::stop`] |
 //! | A machine is suspended | [`SimHosts::suspend`] |
 //! | The power fails | [`SimHosts::cut_power`], and later [`Machine::power_up`] |
-//! | The power fails during a write | [`Disk::cut_power_at_write`], and later [`SimHosts::cut_power`] |
+//! | The power fails during a write | [`Disk::cut_power_at_write`], then [`SimHosts::cut_power`] |
 //! | Messages are lost or delayed | [`SimHosts::cut`], [`SimHosts::hold`] |
 //! | A disk fails, is full or is slow | [`Machine::disk`] |
 //!

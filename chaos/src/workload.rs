@@ -132,7 +132,7 @@ impl Nodes {
     }
 
     /// The node id of the current node.
-    pub fn place(&self) -> u64 {
+    pub fn node_id(&self) -> u64 {
         (self.at % self.channels.len()) as u64 + 1
     }
 

@@ -6,10 +6,10 @@
 //!
 //! # A room
 //!
-//! A room is a function of its events. The leader validates a command with [`room::Room::validate`],
-//! which returns the resulting event or a rejection. Every node and client applies that event with
-//! [`room::Room::apply`]. What is playing at an instant is computed from the state, so no message
-//! has to arrive at the moment when a song begins.
+//! A room is a function of its events. The leader validates a command with
+//! [`room::Room::validate`], which returns the resulting event or a rejection. Every node and
+//! client applies that event with [`room::Room::apply`]. What is playing at an instant is computed
+//! from the state, so no message has to arrive at the moment when a song begins.
 //!
 //! ```
 //! use std::sync::Arc;

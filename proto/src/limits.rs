@@ -66,7 +66,7 @@ pub const FADES_MAX: usize = 4;
 /// How many of the parts that fades have left out a room remembers. A fade has up to two. Eight
 /// songs take longer than a player waits with its report.
 pub const LEFT_OUT_MAX: usize = 16;
-/// The highest node id (the `--id` of a jamd, or its "place"). Higher Raft ids are assigned to
+/// The highest node id (the `--id` of a jamd). Higher Raft ids are assigned to
 /// replacement nodes, each only once.
 pub const NODE_ID_MAX: u64 = 99;
 /// Accounts in a cluster.

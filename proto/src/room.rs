@@ -1,9 +1,9 @@
 //! The state of a room, which is a pure function of its events and of time.
 //!
 //! A node validates a command against its copy of the room ([`Room::validate`]), turns an accepted
-//! command into an event, and applies that event ([`Room::apply`]). A client applies the same events
-//! with the same code, so both hold equal rooms, and both can compute what plays at any instant
-//! ([`Room::at`], [`Room::spans`]).
+//! command into an event, and applies that event ([`Room::apply`]). A client applies the same
+//! events with the same code, so both hold equal rooms, and both can compute what plays at any
+//! instant ([`Room::at`], [`Room::spans`]).
 //!
 //! Songs end without an event. The room catches up when the next event is applied: it first
 //! *advances* to the event's `effective_at`, which moves finished songs to the history, and then

@@ -48,7 +48,7 @@ impl Sinc {
             let around = &samples[first as usize..first as usize + TAPS];
             // Eight sums side by side, which the compiler turns into vector instructions.
             let mut sums = [0.0f32; 8];
-            for (s, w) in around.chunks_exact(8).zip(row.chunks_exact(8)) {
+            for (s, w) in around.as_chunks::<8>().0.iter().zip(row.as_chunks::<8>().0) {
                 for lane in 0..8 {
                     sums[lane] += s[lane] * w[lane];
                 }

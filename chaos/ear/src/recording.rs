@@ -126,7 +126,9 @@ fn parse_wav(bytes: &[u8]) -> Result<(u32, Vec<f32>), &'static str> {
                 let (rate, channels) = format.ok_or("its sound comes before its format")?;
                 let frames = body.chunks_exact(2 * channels).map(|frame| {
                     let sum: i32 = frame
-                        .chunks_exact(2)
+                        .as_chunks::<2>()
+                        .0
+                        .iter()
                         .map(|s| i32::from(i16::from_le_bytes([s[0], s[1]])))
                         .sum();
                     sum as f32 / channels as f32
@@ -154,7 +156,7 @@ struct Stamp {
 impl Index {
     fn parse(bytes: &[u8]) -> Result<Self, &'static str> {
         // A kill may leave half a pair at the end, which is ignored.
-        let pairs = bytes.chunks_exact(16).map(|pair| {
+        let pairs = bytes.as_chunks::<16>().0.iter().map(|pair| {
             let (frame, instant) = pair.split_at(8);
             let number =
                 |b: &[u8]| u64::from_le_bytes([b[0], b[1], b[2], b[3], b[4], b[5], b[6], b[7]]);

@@ -35,7 +35,11 @@ pub fn read_song(path: &Path) -> Result<Song, SongError> {
             break;
         }
         samples.extend(
-            stereo[..2 * frames].chunks_exact(2).map(|frame| (frame[0] + frame[1]) * MIX_SCALE),
+            stereo[..2 * frames]
+                .as_chunks::<2>()
+                .0
+                .iter()
+                .map(|frame| (frame[0] + frame[1]) * MIX_SCALE),
         );
     }
 

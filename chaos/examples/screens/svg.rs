@@ -17,7 +17,10 @@ const PALETTE: [&str; 8] =
 
 /// Each row is written once for as long as it stays the same.
 pub fn draw(frames: &[(Screen, Duration)]) -> String {
-    let (rows, columns) = frames.first().map_or((0, 0), |(screen, _)| screen.size());
+    let (rows, columns) = frames.first().map_or((0, 0), |(screen, _)| {
+        let (rows, columns) = screen.size();
+        (rows.get(), columns.get())
+    });
     let (width, height) =
         (u32::from(columns) * WIDTH + 2 * MARGIN, u32::from(rows) * HEIGHT + 2 * MARGIN);
     let total: f64 = frames.iter().map(|(_, lasts)| lasts.as_secs_f64()).sum();
@@ -78,7 +81,7 @@ impl Paint {
 }
 
 fn line(screen: &Screen, row: u16) -> String {
-    let cells = (0..screen.size().1).filter_map(|column| screen.cell(row, column));
+    let cells = (0..screen.size().1.get()).filter_map(|column| screen.cell(row, column));
     let cells: Vec<(u32, Paint, &str)> = (0..)
         .zip(cells)
         .map(|(column, cell)| (column * WIDTH, Paint::of(cell), cell.contents()))

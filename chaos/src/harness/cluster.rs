@@ -358,13 +358,10 @@ pub fn monotonic_ns() -> i64 {
     now.tv_sec * 1_000_000_000 + now.tv_nsec
 }
 
-/// The folder of `jamd` and `jam`. It is that of the current executable or, in tests, its parent.
+/// The folder of `jamd` and `jam`. It is that of the current executable or, in tests, one above it.
 pub fn binaries() -> anyhow::Result<PathBuf> {
     let own = std::env::current_exe()?;
-    let here = own.parent().context("an executable lies in a folder")?;
-    [Some(here), here.parent()]
-        .into_iter()
-        .flatten()
+    own.ancestors()
         .find(|dir| dir.join("jamd").is_file() && dir.join("jam").is_file())
         .map(Path::to_owned)
         .context("jamd and jam are not built; run: cargo build --workspace --bins")

@@ -62,18 +62,19 @@ pub(crate) struct Voting {
 }
 
 impl Voting {
-    /// Parses openraft's text form of a membership: `{voters:[{1:PeerNode { …, place: 1, … },…}],
+    /// Parses openraft's text form of a membership: `{voters:[{1:PeerNode { …, node_id: 1, … },…}],
     /// learners:[…]}`.
     pub fn read(text: &str) -> Option<Self> {
         let (voters, _) = text.strip_prefix("{voters:[")?.split_once("], learners:[")?;
         let is_not_digit = |letter: char| !letter.is_ascii_digit();
 
-        // Each voter's Raft id precedes this marker, and its node id follows `node_id: `.
+        // Each voter's Raft id precedes this marker, and its node id precedes the incarnation.
+        // The node id's field has another name in the records of release 38bf09b4c.
         let node_ids = voters.match_indices(":PeerNode {").map(|(at, _)| {
             let (before, after) = voters.split_at(at);
             let raft_id: u64 = before.rsplit(is_not_digit).next()?.parse().ok()?;
-            let (_, rest) = after.split_once("place: ")?;
-            let node_id: u64 = rest.split(is_not_digit).next()?.parse().ok()?;
+            let (fields, _) = after.split_once(", incarnation")?;
+            let node_id: u64 = fields.rsplit(is_not_digit).next()?.parse().ok()?;
             Some((node_id, raft_id))
         });
 

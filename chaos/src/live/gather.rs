@@ -279,7 +279,7 @@ pub fn logs<'a>(
     managed_nodes: impl Iterator<Item = &'a ManagedNode>,
     listener_processes: &'a [ListenerProcess],
 ) -> impl Iterator<Item = (String, PathBuf)> {
-    let nodes = managed_nodes.map(|managed| (format!("node {}", managed.place), managed.log()));
+    let nodes = managed_nodes.map(|managed| (format!("node {}", managed.node_id), managed.log()));
     let listeners = listener_processes.iter().map(|process| (process.name.clone(), process.log()));
     nodes.chain(listeners)
 }

@@ -52,7 +52,7 @@ impl Impostors {
     /// Starts the node's impostors that have not run yet.
     pub fn start(&mut self, managed: &ManagedNode) -> anyhow::Result<()> {
         for impostor in &mut self.all {
-            if impostor.node_id == managed.place && impostor.starts == 0 {
+            if impostor.node_id == managed.node_id && impostor.starts == 0 {
                 impostor.start(managed)?;
             }
         }
@@ -68,10 +68,10 @@ impl Impostors {
         let name = format!("impostor{}", self.all.len() + 1);
         let data = managed.log().with_file_name(&name);
         copy_folder(&managed.data(), &data)
-            .with_context(|| format!("can't copy the folder of n{}", managed.place))?;
+            .with_context(|| format!("can't copy the folder of n{}", managed.node_id))?;
 
         let log = data.with_extension("log");
-        let node_id = managed.place;
+        let node_id = managed.node_id;
         self.all.push(Impostor {
             node_id,
             origin,

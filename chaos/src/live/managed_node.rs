@@ -45,7 +45,7 @@ pub struct End {
 /// A node, its processes and its disk.
 pub struct ManagedNode {
     /// Its node id (`jamd --id`), counted from 1.
-    pub place: u64,
+    pub node_id: u64,
     dir: PathBuf,
     flags: Vec<String>,
     bin: PathBuf,
@@ -104,7 +104,7 @@ impl ManagedNode {
             if *clocks { Some(WallClock::create(&dir.join("wall-clock"), journal)?) } else { None };
 
         let mut managed = Self {
-            place: node_id,
+            node_id,
             dir,
             flags,
             bin: bin.join("jamd"),
@@ -374,7 +374,7 @@ impl ManagedNode {
 impl Drop for ManagedNode {
     fn drop(&mut self) {
         if let Err(error) = self.clear() {
-            tracing::warn!(place = self.place, "can't clean up: {error:#}");
+            tracing::warn!(node_id = self.node_id, "can't clean up: {error:#}");
         }
     }
 }

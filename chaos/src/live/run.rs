@@ -296,7 +296,7 @@ fn read_records(
 /// left out.
 fn current_raft_ids(stage: &Stage) -> BTreeMap<u64, u64> {
     let nodes = stage.director.managed_nodes.values();
-    nodes.filter_map(|managed| Some((managed.place, current_raft_id(managed)?))).collect()
+    nodes.filter_map(|managed| Some((managed.node_id, current_raft_id(managed)?))).collect()
 }
 
 /// Reads a node's Raft id from the first line of its latest record. A process that has not joined

@@ -58,7 +58,7 @@ mod tests {
     use jam_engine::group::unique::evidence::Unfit;
 
     fn reasons() -> [String; 2] {
-        let replaced = Unfit::Replaced { node: 3, place: 3, by: 101 };
+        let replaced = Unfit::Replaced { node: 3, node_id: 3, by: 101 };
         let copied = Unfit::Copied { node: 3, address: None };
         [replaced.to_string(), copied.to_string()]
     }

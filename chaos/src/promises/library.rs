@@ -45,7 +45,7 @@ pub(crate) fn check(history: &History, replay: &Replay<'_>) -> Verdict {
         let events = events.filter_map(|(event, _)| Event::from_wire(event).ok());
         Some(queued_titles(events))
     };
-    check(history.notes(TOPIC), queued_in)
+    check_steps(history.notes(TOPIC), queued_in)
 }
 
 /// The title of each entry that a room ever had. An entry is left out if it was withdrawn before it
@@ -74,7 +74,7 @@ fn queued_titles(mut events: impl Iterator<Item = Event>) -> Vec<String> {
 
 /// Checks the collector's steps. `queued_in` returns a room's [`queued_titles`], or `None` if the
 /// log is incomplete.
-fn check(
+fn check_steps(
     steps: impl Iterator<Item = (usize, Step)>,
     queued_in: impl Fn(&str) -> Option<Vec<String>>,
 ) -> Verdict {
@@ -144,7 +144,7 @@ mod tests {
             listed(last_listing),
             ended,
         ];
-        check(steps.into_iter().enumerate(), |_| {
+        check_steps(steps.into_iter().enumerate(), |_| {
             Some(queued.iter().map(|&title| title.into()).collect())
         })
     }

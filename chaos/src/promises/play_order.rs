@@ -59,7 +59,7 @@ pub(crate) fn check(history: &History, replay: &Replay<'_>) -> Verdict {
     let leap_min = Flicks::from_secs(LEAP_SECS_MIN).0;
     let leaps = replay.steps().windows(2).filter(|pair| pair[1].stamp - pair[0].stamp >= leap_min);
     let steps = without_leaps(history.notes(TOPIC), leaps.map(|pair| pair[1].record));
-    check(steps, |room, records| had_outage(replay, room, records))
+    check_steps(steps, |room, records| had_outage(replay, room, records))
 }
 
 /// Leaves out the steps after a leap of shared time, until the DJs move to another room. `leaps`
@@ -125,7 +125,7 @@ struct Pending {
 
 /// Checks that the room matches the reference after each control, and that the last control does
 /// not stay pending once all is healed.
-fn check(
+fn check_steps(
     steps: impl Iterator<Item = (usize, Step)>,
     had_outage: impl Fn(&str, Range<usize>) -> bool,
 ) -> Verdict {
@@ -174,7 +174,9 @@ mod tests {
 
     fn verdict(last: Step, had_outage: bool) -> Verdict {
         let sent = Step::Sent { room: "R".into(), control: "Skip".into(), at_ns: 0 };
-        check([sent.clone(), compared("1"), sent, last].into_iter().enumerate(), |_, _| had_outage)
+        check_steps([sent.clone(), compared("1"), sent, last].into_iter().enumerate(), |_, _| {
+            had_outage
+        })
     }
 
     fn compared(shown: &str) -> Step {

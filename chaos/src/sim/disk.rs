@@ -90,10 +90,6 @@ impl Disk {
 
     /// Whether the disk is powered off.
     pub fn is_powered_off(&self) -> bool {
-        self.is_powered_off()
-    }
-
-    pub(crate) fn is_powered_off(&self) -> bool {
         self.state().is_powered_off
     }
 

@@ -63,7 +63,7 @@ mod tests {
         for number in 0..SONGS {
             let song = song(number, frames);
             for gain in [1.0, 0.3, 0.02] {
-                for (position, frame) in song.chunks_exact(2).enumerate() {
+                for (position, frame) in song.as_chunks::<2>().0.iter().enumerate() {
                     let Decoded::Song(found, share) = read(frame[0] * gain, frame[1] * gain) else {
                         panic!("frame {position} of {number} at {gain}");
                     };

@@ -98,7 +98,7 @@ impl Meter {
     /// Takes interleaved stereo whose first frame sounds at the true time `at_ns`.
     pub fn hear(&mut self, at_ns: f64, sound: &[f32]) {
         self.next_ns = at_ns;
-        for frame in sound.chunks_exact(2) {
+        for frame in sound.as_chunks::<2>().0 {
             if self.frames.len() == BLOCK_FRAMES / 2 {
                 self.middle_ns = self.next_ns;
             }

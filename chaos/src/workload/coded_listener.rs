@@ -58,7 +58,7 @@ impl CodedListener {
     /// Decodes interleaved stereo. The first frame begins at the true time `at_ns`, and each frame
     /// lasts `frame_ns`.
     pub fn hear(&mut self, at_ns: f64, frame_ns: f64, sound: &[f32]) {
-        for (number, frame) in sound.chunks_exact(2).enumerate() {
+        for (number, frame) in sound.as_chunks::<2>().0.iter().enumerate() {
             let at_ns = at_ns + number as f64 * frame_ns;
             let (kind, position_ns) = match read(frame[0], frame[1]) {
                 Decoded::Silence => (Kind::Silence, 0.0),

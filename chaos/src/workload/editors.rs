@@ -106,7 +106,7 @@ impl Editor {
     /// Reads the playlist, pauses, and makes a random edit, for ever. Each edit and its outcome are
     /// noted in the history.
     async fn keep_editing(mut self, playlist: String, song: String) {
-        for number in 0u64.. {
+        for number in 0..u64::MAX {
             let seen = self.read(&playlist).await;
             sleep(Duration::from_millis(self.random.below(THINK_MS_MAX))).await;
             let edit = self.random_edit(&seen);

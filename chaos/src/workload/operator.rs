@@ -121,7 +121,7 @@ async fn run_operator(node_id: u64, mut nodes: Nodes, orders: &Orders) {
     loop {
         if let Some(order) = orders.next(node_id) {
             nodes.go_on();
-            if nodes.place() == node_id {
+            if nodes.node_id() == node_id {
                 nodes.go_on();
             }
 
@@ -181,7 +181,7 @@ mod tests {
         orders.want_out(2, true);
         assert_eq!(orders.next(2), Some(Order::Remove));
         orders.note(2, Order::Remove, Ok(()));
-        assert!(orders.read(2, &Unfit::Removed { place: 2 }.to_string()));
+        assert!(orders.read(2, &Unfit::Removed { node_id: 2 }.to_string()));
         assert_eq!(orders.next(2), None);
         orders.want_out(2, false);
         assert_eq!(orders.next(2), Some(Order::Add));

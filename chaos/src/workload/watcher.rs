@@ -55,7 +55,7 @@ impl Watcher {
         loop {
             let after = if self.resumes { self.revision } else { 0 };
             let watcher = self.id;
-            let node = self.nodes.place();
+            let node = self.nodes.node_id();
             let code = room.as_str().to_owned();
             self.context.recorder.note(What::Watch { watcher, node, room: code.clone(), after });
 
@@ -84,7 +84,7 @@ impl Watcher {
 
     /// Records the messages of a page's socket, and returns why it ended.
     async fn follow_as_page(&mut self, world: &World, code: &str) -> anyhow::Result<String> {
-        let address = &self.context.addresses[self.nodes.place() as usize - 1];
+        let address = &self.context.addresses[self.nodes.node_id() as usize - 1];
         let opening = async {
             WebSocket::open(world, address, "/web/room").await?.hello(code, "", "page").await
         };

@@ -23,7 +23,7 @@ impl Driver {
             node.env("NODE_PATH", binaries()?.join("../node/node_modules"));
         }
         node.stdin(Stdio::piped()).stdout(Stdio::piped());
-        let mut node = node.spawn().context("can't start Node.js; scripts/test installs it")?;
+        let mut node = node.spawn().context("can't start Node.js; install version 26")?;
         let replies = BufReader::new(node.stdout.take().context("a pipe")?).lines();
         Ok(Self { node, replies: RefCell::new(replies) })
     }

@@ -103,7 +103,7 @@ impl Sink for Listening {
     fn take(&mut self, _first_frame: u64, at_mono_ns: i64, sound: &[f32]) {
         let (ear, last, steepest) = &mut *self.0.lock().expect("nobody panicked");
         ear.hear(at_mono_ns as f64, 1e9 / f64::from(VIRTUAL_RATE), sound);
-        for frame in sound.chunks_exact(2) {
+        for frame in sound.as_chunks::<2>().0 {
             let step = (frame[0] - last[0]).abs().max((frame[1] - last[1]).abs());
             *steepest = steepest.max(step);
             last.copy_from_slice(frame);

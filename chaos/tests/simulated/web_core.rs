@@ -15,7 +15,7 @@ fn call(function: &str, argument: &Value) -> Value {
     let script = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/simulated/web_core/call.js");
     let mut node = Command::new("node");
     node.args([script, function]).stdin(Stdio::piped()).stdout(Stdio::piped());
-    let mut node = node.spawn().expect("Node.js starts; scripts/test installs it");
+    let mut node = node.spawn().expect("Node.js 26 is installed");
     let input = node.stdin.as_mut().expect("a pipe");
     input.write_all(argument.to_string().as_bytes()).expect("it reads the argument");
     let output = node.wait_with_output().expect("it exits");

@@ -34,7 +34,7 @@ impl Channel {
 
     /// Changes interleaved stereo in place.
     pub(super) fn apply(self, sound: &mut [f32]) {
-        let frames = sound.chunks_exact_mut(2);
+        let frames = sound.as_chunks_mut::<2>().0.iter_mut();
         match self {
             Self::Stereo => {}
             Self::Left => {

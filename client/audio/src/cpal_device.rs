@@ -300,7 +300,7 @@ pub(super) fn spread<T: FromSample<f32> + Copy>(
     top: f32,
 ) {
     let held = |sample: f32| sample.clamp(-top, top);
-    for (from, to) in stereo.chunks_exact(CHANNELS).zip(out.chunks_exact_mut(channels)) {
+    for (from, to) in stereo.as_chunks::<CHANNELS>().0.iter().zip(out.chunks_exact_mut(channels)) {
         if let [mono] = to {
             *mono = T::from_sample_(held(0.5 * (from[0] + from[1])));
             continue;

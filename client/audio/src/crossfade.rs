@@ -121,7 +121,11 @@ impl Crossfade {
     /// line matches the curves.
     fn add_samples(&self, out: &mut [f32], first: FadeGains) {
         let frames = (out.len() / CHANNELS) as f64;
-        let pairs = out.chunks_exact_mut(CHANNELS).zip(self.samples.chunks_exact(CHANNELS));
+        let pairs = out
+            .as_chunks_mut::<CHANNELS>()
+            .0
+            .iter_mut()
+            .zip(self.samples.as_chunks::<CHANNELS>().0);
 
         for (index, (current, previous)) in pairs.enumerate() {
             let between = |from: f64, to: f64| (from + (to - from) * index as f64 / frames) as f32;

@@ -45,7 +45,7 @@ impl Fade {
         let old: Vec<f32> = old.to_vec();
 
         render(&mut rest);
-        for (n, frame) in rest.chunks_exact_mut(CHANNELS).enumerate() {
+        for (n, frame) in rest.as_chunks_mut::<CHANNELS>().0.iter_mut().enumerate() {
             let gain = level * (1.0 - (n as f32 + 0.5) / self.frames as f32);
             for sample in frame {
                 *sample *= gain;
@@ -73,7 +73,9 @@ impl Fade {
     pub fn apply(&mut self, out: &mut [f32]) {
         let frames = out.len() / CHANNELS;
         if self.fade_in_at < self.frames {
-            for frame in out.chunks_exact_mut(CHANNELS).take(self.frames - self.fade_in_at) {
+            for frame in
+                out.as_chunks_mut::<CHANNELS>().0.iter_mut().take(self.frames - self.fade_in_at)
+            {
                 let gain = (self.fade_in_at as f32 + 0.5) / self.frames as f32;
                 for sample in frame {
                     *sample *= gain;

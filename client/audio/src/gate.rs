@@ -94,7 +94,7 @@ impl Gate {
             return;
         }
 
-        for (frame, samples) in (first..).zip(out.chunks_exact_mut(2)) {
+        for (frame, samples) in (first..).zip(out.as_chunks_mut::<2>().0) {
             let step = if open.contains(&frame) { self.step } else { -self.step };
             *level = (*level + step).clamp(0.0, 1.0);
             for sample in samples {

@@ -247,7 +247,7 @@ impl Mixer {
 
         self.level = 1.0;
         if let Some(fade_out) = fade_out {
-            for (index, frame) in out.chunks_exact_mut(CHANNELS).enumerate() {
+            for (index, frame) in out.as_chunks_mut::<CHANNELS>().0.iter_mut().enumerate() {
                 self.level = fade_out.gain_at(playhead.after(index as f64 * step).time()) as f32;
                 scale(frame, self.level);
             }

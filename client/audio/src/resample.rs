@@ -76,7 +76,7 @@ impl Resampler {
         let frames = (out.len() / CHANNELS) as f64;
         self.buffer_input(self.last + step, self.last + frames * step, input);
 
-        for (n, frame) in out.chunks_exact_mut(CHANNELS).enumerate() {
+        for (n, frame) in out.as_chunks_mut::<CHANNELS>().0.iter_mut().enumerate() {
             let at = self.last + (n + 1) as f64 * step;
             let first = (self.first_input_frame(at) - self.from) as usize;
             let span = first..first + self.filter.taps();
@@ -104,8 +104,8 @@ impl Resampler {
         let more = (end - self.from - self.left.len() as i64).max(0) as usize;
         self.fed.resize(more * CHANNELS, 0.0);
         input.feed(&mut self.fed);
-        self.left.extend(self.fed.chunks_exact(CHANNELS).map(|frame| frame[0]));
-        self.right.extend(self.fed.chunks_exact(CHANNELS).map(|frame| frame[1]));
+        self.left.extend(self.fed.as_chunks::<CHANNELS>().0.iter().map(|frame| frame[0]));
+        self.right.extend(self.fed.as_chunks::<CHANNELS>().0.iter().map(|frame| frame[1]));
     }
 }
 

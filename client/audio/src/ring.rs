@@ -177,7 +177,7 @@ impl Bank {
     }
 
     fn write(&self, block: &Block) {
-        for (frame, sound) in (block.start..).zip(block.sound().chunks_exact(CHANNELS)) {
+        for (frame, sound) in (block.start..).zip(block.sound().as_chunks::<CHANNELS>().0) {
             // One word holds a whole frame, with the left sample in its upper half.
             let bits = u64::from(sound[0].to_bits()) << 32 | u64::from(sound[1].to_bits());
             self.slot(frame).store(bits, Ordering::Relaxed);
@@ -236,7 +236,7 @@ impl RingWriter {
         // Swap the banks by flipping bit 0 of `claimed`.
         let change = |claimed: u64| (even_late || claimed >> 1 <= from).then_some(claimed ^ 1);
         let changed =
-            self.shared.claimed.fetch_update(Ordering::AcqRel, Ordering::Acquire, change).is_ok();
+            self.shared.claimed.try_update(Ordering::AcqRel, Ordering::Acquire, change).is_ok();
         if changed {
             self.bank = 1 - self.bank;
         }
@@ -325,7 +325,7 @@ impl RingReader {
 
         let first = self.next;
         let mut missing = 0;
-        for sound in out.chunks_exact_mut(CHANNELS) {
+        for sound in out.as_chunks_mut::<CHANNELS>().0 {
             let bits = bank.read(self.next, until);
             if bits == NOTHING {
                 sound.fill(0.0);
@@ -370,7 +370,7 @@ impl RingReader {
             return;
         }
 
-        for frame in out.chunks_exact_mut(CHANNELS) {
+        for frame in out.as_chunks_mut::<CHANNELS>().0 {
             self.gain += (wanted - self.gain).clamp(-self.gain_step, self.gain_step);
             for sample in frame {
                 *sample *= self.gain;

@@ -5,7 +5,7 @@ use crate::ring::CHANNELS;
 /// Fades linearly from `out` to `next`, both interleaved stereo. The fade lasts `frames` frames, of
 /// which `passed` are over.
 pub fn cross_fade(out: &mut [f32], next: &[f32], passed: u64, frames: u64) {
-    let pairs = out.chunks_exact_mut(CHANNELS).zip(next.chunks_exact(CHANNELS));
+    let pairs = out.as_chunks_mut::<CHANNELS>().0.iter_mut().zip(next.as_chunks::<CHANNELS>().0);
     for (n, (frame, other)) in pairs.enumerate() {
         let share = (passed + n as u64 + 1) as f32 / frames as f32;
         for (sample, other) in frame.iter_mut().zip(other) {

@@ -131,7 +131,7 @@ impl SplicedSource {
 
         part.sound.seek(0);
         let read = part.sound.read(&mut begins);
-        let begins = begins.chunks_exact(CHANNELS).take(read);
+        let begins = begins.as_chunks::<CHANNELS>().0.iter().take(read);
         let begins = begins.map(|frame| [frame[0] * part.gain, frame[1] * part.gain]).collect();
         self.input.follower = Some((rate, begins));
     }
@@ -203,7 +203,8 @@ impl Input for SplicedInput {
                 let silent = left.min(*start - at);
                 let lead_in = &self.lead_in;
                 let missing = *start - at - lead_in.len() as i64;
-                for (n, frame) in out[samples(done, silent)].chunks_exact_mut(CHANNELS).enumerate()
+                for (n, frame) in
+                    out[samples(done, silent)].as_chunks_mut::<CHANNELS>().0.iter_mut().enumerate()
                 {
                     let index = usize::try_from(n as i64 - missing).ok();
                     let sound = index.and_then(|index| lead_in.get(index).copied());
@@ -226,7 +227,8 @@ impl Input for SplicedInput {
             let fed = &fed[fed.len().saturating_sub(RECENT * CHANNELS)..];
             let over = (self.recent.len() + fed.len() / CHANNELS).saturating_sub(RECENT);
             self.recent.drain(..over);
-            self.recent.extend(fed.chunks_exact(CHANNELS).map(|frame| [frame[0], frame[1]]));
+            self.recent
+                .extend(fed.as_chunks::<CHANNELS>().0.iter().map(|frame| [frame[0], frame[1]]));
             done += wanted;
         }
 
@@ -243,7 +245,7 @@ impl SplicedInput {
         }
         let end = self.parts.back().map_or(0, |(start, part)| start + part.frames as i64);
         let first = (at - end).max(0) as usize;
-        for (n, frame) in out.chunks_exact_mut(CHANNELS).enumerate() {
+        for (n, frame) in out.as_chunks_mut::<CHANNELS>().0.iter_mut().enumerate() {
             let beyond = self.seam.as_ref().map(|seam| seam.beyond(first + n));
             frame.copy_from_slice(&beyond.unwrap_or_default());
         }

@@ -71,7 +71,7 @@ impl Sink for Recorder {
             return self.silence(first_frame, frames);
         }
 
-        for frame in sound.chunks_exact(CHANNELS) {
+        for frame in sound.as_chunks::<CHANNELS>().0 {
             // This can't fail, because the free slots were checked above.
             let _ = self.frames.push([sample(frame[0]), sample(frame[1])]);
         }

@@ -50,7 +50,7 @@ impl Input {
     /// after `at_mono_ns` of [`jam_world::Clock::mono_ns`]. Never waits for a device. A gap needs
     /// no call: the next timestamp shows it.
     pub fn push(&mut self, at_mono_ns: i64, sound: &[f32]) {
-        for (index, frame) in sound.chunks_exact(CHANNELS).enumerate() {
+        for (index, frame) in sound.as_chunks::<CHANNELS>().0.iter().enumerate() {
             if self.block.is_empty() {
                 self.block.reserve_exact(BLOCK_BYTES);
                 self.block_at_ns = at_mono_ns + index as i64 * 1_000_000_000 / i64::from(RATE);

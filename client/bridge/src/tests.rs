@@ -46,7 +46,7 @@ impl Signal {
 fn unbroken_from(pcm: &[u8]) -> usize {
     let digit = |bytes: &[u8]| (i16::from_le_bytes([bytes[0], bytes[1]]) + 4) as usize / 8;
     let number = |frame: &[u8]| digit(frame) + digit(&frame[2..]) * 4096;
-    for (index, frame) in pcm.chunks_exact(4).enumerate() {
+    for (index, frame) in pcm.as_chunks::<4>().0.iter().enumerate() {
         assert_eq!(number(frame), number(pcm) + index, "at frame {index}");
     }
     number(pcm)

@@ -276,7 +276,8 @@ impl Directory {
         if let Some(Kind::Invite(invite)) = &asked.kind {
             asked.expires_unix = self.now_unix() + i64::from(invite.lifetime_secs);
         }
-        // An operator may have to renew a login before the raise, and an earlier level refuses the date.
+        // An operator may have to renew a login before the raise, and an earlier level refuses the
+        // date.
         if self.group.read(Shard::level) >= FeatureLevel::HOUSEHOLD {
             asked.now_unix = self.now_unix();
         }

@@ -38,7 +38,8 @@ fn tagged_song_with_silence(sound: u32, tags: &str) -> Vec<u8> {
 
     // A square wave at a quarter of full scale.
     let end = samples.len() - SILENT_END_SECS * BYTES_PER_SECOND;
-    let audible = samples[SILENT_START_SECS * BYTES_PER_SECOND..end].chunks_exact_mut(2);
+    let audible =
+        samples[SILENT_START_SECS * BYTES_PER_SECOND..end].as_chunks_mut::<2>().0.iter_mut();
     for (index, sample) in (0..).zip(audible) {
         let value: i16 = if (index / (4 + sound)).is_multiple_of(2) { 8000 } else { -8000 };
         sample.copy_from_slice(&value.to_le_bytes());

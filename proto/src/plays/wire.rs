@@ -94,9 +94,13 @@ fn read_history(stored: &log::StoredHistory) -> Result<History, Malformed> {
     }
 
     // Both lists are stored as flattened pairs.
-    let covered = stored.covered_ms.chunks_exact(2).map(|pair| pair[0]..pair[1]);
-    let batches =
-        stored.batches.chunks_exact(2).map(|pair| BatchId { sender: pair[0], number: pair[1] });
+    let covered = stored.covered_ms.as_chunks::<2>().0.iter().map(|pair| pair[0]..pair[1]);
+    let batches = stored
+        .batches
+        .as_chunks::<2>()
+        .0
+        .iter()
+        .map(|pair| BatchId { sender: pair[0], number: pair[1] });
     Ok(History {
         covered: covered.collect(),
         plays: stored.plays.iter().map(read_play).collect(),

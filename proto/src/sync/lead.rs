@@ -138,8 +138,8 @@ impl Audience {
         Self::of_parties(Delays::of_streams(streams))
     }
 
-    /// Like [`Self::of`], but starts from the results of [`Delays::of_streams`], which may come from
-    /// several nodes.
+    /// Like [`Self::of`], but starts from the results of [`Delays::of_streams`], which may come
+    /// from several nodes.
     pub fn of_parties(mut parties: Vec<Delays>) -> Self {
         parties.sort_unstable_by_key(|party| party.rtt_ns);
         let Some(median_rtt_ns) = median(parties.iter().map(|party| party.rtt_ns)) else {

@@ -246,7 +246,7 @@ pub async fn uploads(target: &Target) {
     let drip = |number: usize| {
         let mut songs = SongsClient::new(target.channel(number));
         async move {
-            for attempt in 0_u64.. {
+            for attempt in 0..u64::MAX {
                 let name = format!("{} {number} {attempt}", std::process::id());
                 let id = blake3::hash(name.as_bytes()).as_bytes().to_vec();
                 let start = UploadStart { id, bytes: PROMISED_BYTES, ..UploadStart::default() };

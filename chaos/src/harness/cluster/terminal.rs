@@ -62,7 +62,8 @@ impl Terminal {
         let mut shell = shell.stdout(Stdio::piped()).spawn().context("can't start `script`")?;
         let (keyboard, output) = shell.stdin.take().zip(shell.stdout.take()).context("no pipes")?;
 
-        let parser = Parser::new_with_callbacks(rows, columns, 0, Title::default());
+        let parser =
+            Parser::new_with_callbacks(rows.try_into()?, columns.try_into()?, 0, Title::default());
         let shown = Arc::new(Mutex::new(Shown { parser, frames: 0 }));
         let filled = shown.clone();
         std::thread::spawn(move || show(output, &filled));
@@ -78,7 +79,7 @@ impl Terminal {
     /// what they do with the old cells.
     pub fn resize(&self, columns: u16, rows: u16, leftover: char) -> anyhow::Result<()> {
         let mut shown = lock(&self.shown);
-        shown.parser.screen_mut().set_size(rows, columns);
+        shown.parser.screen_mut().set_size(rows.try_into()?, columns.try_into()?);
         let cells = leftover.to_string().repeat(usize::from(columns) * usize::from(rows));
         shown.parser.process(format!("\x1b[H{cells}").as_bytes());
         drop(shown);

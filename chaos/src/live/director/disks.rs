@@ -54,7 +54,7 @@ impl Director {
                 let mut draws = Stream::new(self.seed, &format!("rot {pick}"));
                 let damage: Option<Damage> = rot(&managed.data(), *what, *how, &mut draws)?;
                 if let Some(damage) = damage {
-                    self.recorder.note(What::Damaged { place: node_id, what: damage.to_string() });
+                    self.recorder.note(What::Damaged { node_id, what: damage.to_string() });
                 }
             }
             FaultKind::ClockFile { harm, .. } => {

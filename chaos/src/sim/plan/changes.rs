@@ -65,7 +65,8 @@ impl Plan {
         }
     }
 
-    /// Starts the cluster at any feature level that it serves, and upgrades one node after the other.
+    /// Starts the cluster at any feature level that it serves, and upgrades one node after the
+    /// other.
     fn add_rolling_upgrade(&mut self, draws: &mut Stream) {
         let levels = i64::from(FeatureLevel::FLOOR.0)..=i64::from(FeatureLevel::CURRENT.0);
         self.level = Some(draws.within(levels) as u32);

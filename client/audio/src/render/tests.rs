@@ -179,7 +179,7 @@ impl Sim {
         self.reader.stamp(PERIOD, at_ns);
         let mut out = [0.0; PERIOD * CHANNELS];
         self.reader.fill(&mut out);
-        for (n, frame) in out.chunks_exact(CHANNELS).enumerate() {
+        for (n, frame) in out.as_chunks::<CHANNELS>().0.iter().enumerate() {
             self.heard.push((self.sounds(first + n as u64), f32::midpoint(frame[0], frame[1])));
         }
 

@@ -16,7 +16,7 @@ impl Tone {
 
 impl Input for Tone {
     fn feed(&mut self, out: &mut [f32]) {
-        for frame in out.chunks_exact_mut(CHANNELS) {
+        for frame in out.as_chunks_mut::<CHANNELS>().0 {
             let (sine, cosine) = (self.frame as f64 * self.per_frame).sin_cos();
             frame.copy_from_slice(&[sine as f32, cosine as f32]);
             self.frame += 1;
@@ -42,7 +42,7 @@ fn off_db(in_rate: u32, out_rate: u32, hz: f64) -> f64 {
         let first = resampler.next_position(step);
         let mut out = [0.0; 128 * CHANNELS];
         resampler.run(&mut out, step, &mut tone);
-        for (n, frame) in out.chunks_exact(CHANNELS).enumerate() {
+        for (n, frame) in out.as_chunks::<CHANNELS>().0.iter().enumerate() {
             let (sine, cosine) = ((first + n as f64 * step) * tone.per_frame).sin_cos();
             power += sine.powi(2) + cosine.powi(2);
             wrong += (f64::from(frame[0]) - sine).powi(2) + (f64::from(frame[1]) - cosine).powi(2);
@@ -93,7 +93,7 @@ fn output_positions_are_exact_for_any_start_and_block_size() {
                 let first = resampler.next_position(step);
                 let mut out = vec![0.0; frames * CHANNELS];
                 resampler.run(&mut out, step, &mut tone);
-                for (n, frame) in out.chunks_exact(CHANNELS).enumerate() {
+                for (n, frame) in out.as_chunks::<CHANNELS>().0.iter().enumerate() {
                     let due = ((first + n as f64 * step) * tone.per_frame).sin() as f32;
                     assert!((frame[0] - due).abs() < 1e-5, "{in_rate}→{out_rate} {round} {n}");
                 }

@@ -49,7 +49,7 @@ impl SampleSource for ClickTrack {
 
     fn read(&mut self, out: &mut [f32]) -> usize {
         let frames = ((out.len() / 2) as u64).min(self.frames.saturating_sub(self.at));
-        for (frame, samples) in (self.at..self.at + frames).zip(out.chunks_exact_mut(2)) {
+        for (frame, samples) in (self.at..self.at + frames).zip(out.as_chunks_mut::<2>().0) {
             let second = frame / u64::from(RATE);
             let offset = frame % u64::from(RATE);
             let sample = if offset < CLICK_FRAMES { click(offset, hz(second)) } else { 0.0 };

@@ -98,7 +98,7 @@ impl HouseBridge {
     /// Starts the renderers that were stopped or switched off, whenever an alarm rings on the
     /// bridge. The alarm would otherwise be silent after a night in standby.
     pub async fn wake_for_alarms(&self, bridge: &Arc<Bridge>) -> Infallible {
-        let Some(standby) = &self.standby else { return pending().await };
+        let Some(standby) = &self.standby else { pending().await };
         loop {
             sleep(ALARM_POLL).await;
             let has_renderers =
@@ -154,7 +154,7 @@ impl HouseBridge {
         relay: impl Fn() -> Relay,
         away: &mut Option<Away>,
     ) -> Result<RoomCode, Failure> {
-        let Some(standby) = &self.standby else { return pending().await };
+        let Some(standby) = &self.standby else { pending().await };
         let mut notices = LoanNotices::new(self.is_json);
         loop {
             let waited = standby.wait(|level| {

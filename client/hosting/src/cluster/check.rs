@@ -228,7 +228,9 @@ fn check_quorum(survey: &Survey, found: &mut Findings) {
 
 /// Reports a split, lost songs, differing builds and a held feature level.
 fn check_cluster(survey: &Survey, found: &mut Findings) {
-    if let Some(why) = survey.why_not_serving().filter(|_| survey.has_leader()) {
+    if survey.has_leader()
+        && let Some(why) = survey.why_not_serving()
+    {
         let what = "The feature level has to rise before the cluster serves.";
         found.add(Kind::NotServing, what, format!("The node says: {why}."));
     }

@@ -181,7 +181,7 @@ impl<'a> Player<'a> {
             if !self.has_started_music {
                 let reported = music::start(party).await;
                 self.has_started_music = true;
-                return music::report_changes(party, reported).await;
+                music::report_changes(party, reported).await;
             }
             // Only the end of the watch may end the `select!` below.
             pending::<Infallible>().await

@@ -159,7 +159,7 @@ impl<R: Relays> LiveFetcher<R> {
     /// first choice delivers, it becomes a detour for a while. Without a stream, this waits
     /// forever.
     async fn follow(&self, key: Option<StreamKey>) -> Infallible {
-        let Some(key) = key else { return pending().await };
+        let Some(key) = key else { pending().await };
         let mut next = i64::MIN;
         let mut detour = None;
         let mut failed_rounds = 0;

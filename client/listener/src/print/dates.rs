@@ -3,7 +3,7 @@
 use std::fmt;
 
 use jiff::tz::TimeZone;
-use jiff::{Timestamp, Zoned};
+use jiff::{Timestamp, ZonedDateTime};
 
 /// The time that a report covers, and the zone of its dates. 0 leaves an end open.
 pub struct Period {
@@ -22,7 +22,7 @@ impl fmt::Display for Period {
 
         match (self.from_unix, self.to_unix) {
             (0, 0) => {
-                let now = Timestamp::now().to_zoned(self.zone.clone());
+                let now = Timestamp::now().to_zoned_datetime(self.zone.clone());
                 let name = name.map_or_else(|| now.strftime("%Z").to_string(), str::to_owned);
                 return write!(out, "All time ({name})");
             }
@@ -66,6 +66,6 @@ pub fn timestamp(unix: i64, zone: Option<&TimeZone>) -> String {
 }
 
 /// Clamped to the years 1970 to 9999.
-pub fn zoned(unix: i64, zone: &TimeZone) -> Zoned {
-    Timestamp::from_second(unix.max(0)).unwrap_or(Timestamp::MAX).to_zoned(zone.clone())
+pub fn zoned(unix: i64, zone: &TimeZone) -> ZonedDateTime {
+    Timestamp::from_second(unix.max(0)).unwrap_or(Timestamp::MAX).to_zoned_datetime(zone.clone())
 }

@@ -139,8 +139,8 @@ pub(super) fn ladder(text: &str) -> Result<Ladder, String> {
     Ok(Ladder(bitrates))
 }
 
-/// Parses `--level-max`. A lower level than the floor is refused before the data is touched, because
-/// an operator who passes it wants to keep the way back.
+/// Parses `--level-max`. A lower level than the floor is refused before the data is touched,
+/// because an operator who passes it wants to keep the way back.
 pub(super) fn served_level(text: &str) -> Result<FeatureLevel, String> {
     let level = FeatureLevel(text.parse().map_err(|_| "must be a whole number")?);
     let floor = FeatureLevel::FLOOR;

@@ -102,8 +102,8 @@ impl ClusterService {
     }
 }
 
-/// Explains why the leader with the node id `own` still leads, after none of the `transfer_targets`, the
-/// candidates that `to` names, has taken over.
+/// Explains why the leader with the node id `own` still leads, after none of the
+/// `transfer_targets`, the candidates that `to` names, has taken over.
 fn no_target(own: u64, to: Option<u64>, transfer_targets: &[TransferTarget]) -> ApiError {
     match (to, transfer_targets.iter().find(|target| target.is_drained)) {
         (None, _) if transfer_targets.is_empty() => {

@@ -8,8 +8,8 @@
 //! An empty data folder in an existing cluster means a lost disk. Such a node votes again only
 //! under a new Raft id, after an operator has run `jam cluster replace`.
 //!
-//! A "place" is the node id given by `--id`. It stays the same when a node is replaced, while the
-//! Raft id changes.
+//! The node id is given by `--id`. It stays the same when a node is replaced, while the Raft id
+//! changes.
 
 mod contradicts;
 mod found;

@@ -402,8 +402,8 @@ fn missing(metrics: &RaftMetrics<Types>, request: &JoinRequest, required: u64) -
     (!holds_songs).then(|| "songs".to_owned())
 }
 
-/// Returns the learners that began to join with the `--id` `node_id` and were lost before they became
-/// voters.
+/// Returns the learners that began to join with the `--id` `node_id` and were lost before they
+/// became voters.
 fn learners_of(membership: &StoredMembership, node_id: u64) -> BTreeSet<u64> {
     let voters: BTreeSet<u64> = membership.voter_ids().collect();
     let at_node_id =

@@ -23,7 +23,7 @@ async fn lose(nodes: &[Node], id: TrackId) {
         fs::remove_file(node.file(id)).expect("removes");
     }
     for node in nodes {
-        node.doubt(id).await;
+        node.report_corrupt(id).await;
     }
     for node in nodes {
         while node.has(id) {

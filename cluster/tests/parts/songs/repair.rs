@@ -141,7 +141,7 @@ async fn a_corruption_report_makes_the_node_verify_its_copy() {
     let three = three_with(&mut nodes, &song).await;
     flip(&three[0].file(id_of(&song)));
     assert_ne!(three[0].fetch(id_of(&song), 0, 0).await.expect("bytes"), song, "nobody knows yet");
-    three[0].doubt(id_of(&song)).await;
+    three[0].report_corrupt(id_of(&song)).await;
     expect_repaired(&three[0], &song, 1).await;
 }
 
@@ -170,12 +170,12 @@ async fn corruption_reports_cannot_exceed_the_scrub_rate() {
     let song = song(27);
     let three = three_with(&mut nodes, &song).await;
     for _ in 0..200 {
-        three[0].doubt(id_of(&song)).await;
-        three[0].doubt(id_of(b"unknown")).await;
+        three[0].report_corrupt(id_of(&song)).await;
+        three[0].report_corrupt(id_of(b"unknown")).await;
     }
     three[0].until("jam_songs_scrubbed_bytes_total", 256 << 10).await;
     for _ in 0..200 {
-        three[0].doubt(id_of(&song)).await;
+        three[0].report_corrupt(id_of(&song)).await;
     }
     assert_eq!(three[0].metric("jam_songs_scrubbed_bytes_total"), 256 << 10);
 }
@@ -221,7 +221,7 @@ async fn a_full_disk_keeps_a_damaged_copy_that_may_be_the_only_one() {
     disk.fill(true);
     flip(&one.file(id));
     flip(&two.file(id));
-    two.doubt(id).await;
+    two.report_corrupt(id).await;
     two.until("jam_songs_waiting_for_repair", 1).await;
     one.until("jam_songs_damaged_total", 1).await;
     let aside = two.data.path().join("uploads").join(format!("{id}.aside"));

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use jam_certs::Pair;
 use rand::prelude::*;
 
-use super::{EARLIER, IDENTITY, expect_voters, three};
+use super::{IDENTITY, expect_voters, three};
 use crate::calls::wait;
 use crate::managed::Machine;
 
@@ -37,11 +37,7 @@ fn any_machine_can_be_lost_in_any_year() {
 
 async fn live(seed: u64) {
     let mut random = StdRng::seed_from_u64(seed);
-    let drawn = [
-        random.random_bool(0.5).then_some("--personal"),
-        random.random_bool(0.5).then_some(EARLIER),
-    ];
-    let flags = Vec::from_iter(drawn.into_iter().flatten());
+    let flags = Vec::from_iter(random.random_bool(0.5).then_some("--personal"));
     let machines = (1..).zip(three(&flags).await).collect();
     let mut household = Household { machines, flags, days: 0, edits: 0, random };
 
@@ -65,15 +61,14 @@ impl Household {
         running.choose(&mut self.random).expect("a running machine")
     }
 
-    /// The machine dies, and the others are upgraded if they must be.
+    /// The machine dies, and the others may restart before it is replaced.
     async fn replace(&mut self, node: u64) {
         let next = self.machines.keys().max().expect("a machine") + 1;
         drop(self.machines.remove(&node));
         self.edit().await;
         self.any().admin(&format!("cluster remove {node}")).await;
 
-        if node == 1 || self.random.random_bool(0.3) {
-            self.flags.retain(|flag| *flag != EARLIER);
+        if self.random.random_bool(0.3) {
             for machine in self.machines.values_mut() {
                 machine.start(&self.flags).await;
             }
@@ -102,14 +97,12 @@ impl Household {
         self.machines[&node].shift_date(-error);
         self.machines.get_mut(&other).expect("a machine").start(&self.flags).await;
 
-        if node == 1 || !self.flags.contains(&EARLIER) {
-            let machine = &self.machines[&node];
-            wait("a certificate of the right date", async || {
-                let pem = machine.read(IDENTITY).into_bytes();
-                Pair::parse(&pem, &pem, machine.date()).ok()
-            })
-            .await;
-        }
+        let machine = &self.machines[&node];
+        wait("a certificate of the right date", async || {
+            let pem = machine.read(IDENTITY).into_bytes();
+            Pair::parse(&pem, &pem, machine.date()).ok()
+        })
+        .await;
     }
 
     /// All machines are off for months or years.

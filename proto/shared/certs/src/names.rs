@@ -96,7 +96,8 @@ impl NodeName {
         Ok(name)
     }
 
-    /// The node that a certificate names. The certificate must already have passed [`Self::validate`].
+    /// The node that a certificate names. The certificate must already have passed
+    /// [`Self::validate`].
     pub fn named_by(contents: &Contents) -> Option<Self> {
         contents.uris.iter().find_map(|uri| Self::parse(uri))
     }

@@ -73,10 +73,11 @@ fn with(words: &[String], more: &[&str]) -> Vec<String> {
     words.iter().cloned().chain(more.iter().map(|word| (*word).to_owned())).collect()
 }
 
-/// The folder in which Cargo puts programs. This test's executable is one folder below it.
+/// The folder in which Cargo puts programs. This test's executable is somewhere below it.
 fn folder() -> PathBuf {
     let own = std::env::current_exe().expect("this test is a program");
-    own.ancestors().nth(2).expect("it is in a target folder").to_owned()
+    let folder = own.ancestors().find(|folder| folder.join("jamd").is_file());
+    folder.expect("the programs are built").to_owned()
 }
 
 /// The exit code and the output of a run.

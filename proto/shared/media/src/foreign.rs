@@ -67,7 +67,8 @@ impl Convertible {
     }
 }
 
-/// Like [`ForeignFormat::of`], but only if the first kilobyte proves that Jam does not play the file.
+/// Like [`ForeignFormat::of`], but only if the first kilobyte proves that Jam does not play the
+/// file.
 pub(crate) fn by_signature(head: &[u8]) -> Option<ForeignFormat> {
     let start = head.first_chunk::<12>()?;
     // Two bytes alone prove nothing: FF FE also starts UTF-16 text. A real stream repeats them at

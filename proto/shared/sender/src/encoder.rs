@@ -56,7 +56,7 @@ impl Encoder {
         self.next = Some(ChunkId { number: id.number + 1, ..id });
 
         let mut packets = Vec::with_capacity(PACKETS);
-        for samples in sound.samples.chunks_exact(2 * PACKET_FRAMES) {
+        for samples in sound.samples.as_chunks::<{ 2 * PACKET_FRAMES }>().0 {
             // libopus stays within the buffer, so the chunk stays within its limit.
             let mut packet = [0; BYTES_MAX / PACKETS];
             let length = self.opus.encode_float_to_slice(samples, &mut packet)?;

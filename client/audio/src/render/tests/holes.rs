@@ -42,7 +42,9 @@ impl SampleSource for HoledSound {
 
     fn read(&mut self, out: &mut [f32]) -> usize {
         let count = self.sound.read(out);
-        for (frame, at) in out[..count * CHANNELS].chunks_exact_mut(CHANNELS).zip(self.at..) {
+        for (frame, at) in
+            out[..count * CHANNELS].as_chunks_mut::<CHANNELS>().0.iter_mut().zip(self.at..)
+        {
             if self.hole.contains(&at) {
                 frame.fill(0.0);
                 self.missing += 1;

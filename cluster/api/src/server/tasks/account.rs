@@ -70,7 +70,7 @@ impl Account {
     pub fn reserve(&self) -> Option<Reservation> {
         let mut reserved = self.reserve_in_turn()?;
         let decremented =
-            self.undelayed_steps.fetch_update(Relaxed, Relaxed, |left| left.checked_sub(1));
+            self.undelayed_steps.try_update(Relaxed, Relaxed, |left| left.checked_sub(1));
         if decremented.is_ok() {
             reserved.wait = Duration::ZERO;
         }

@@ -102,8 +102,10 @@ impl Group {
     /// What a node that does not lead can find out. A node that is catching up knows nothing yet
     /// about the cluster's level.
     pub(super) async fn obstacle_seen_by_follower(&self) -> Option<Obstacle> {
-        let leader = self.status().leader.filter(|_| self.contact().is_live());
-        let Some(leader) = leader else { return Some(Obstacle::NoLeader) };
+        let Some(leader) = self.status().leader else { return Some(Obstacle::NoLeader) };
+        if !self.contact().is_live() {
+            return Some(Obstacle::NoLeader);
+        }
         if !self.has_caught_up() {
             return None;
         }

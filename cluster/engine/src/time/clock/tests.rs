@@ -77,7 +77,8 @@ impl Log {
         opened
     }
 
-    /// Makes another node the leader of `term`. It continues the time with the error bound `error_bound`.
+    /// Makes another node the leader of `term`. It continues the time with the error bound
+    /// `error_bound`.
     fn elect_another(&mut self, term: u64, since: SharedTime, error_bound: ErrorBound) {
         let ErrorBound { bound_ns: error_bound_ns, drift_ppb: drift_bound_ppb } = error_bound;
         let epoch = self.0.epoch;

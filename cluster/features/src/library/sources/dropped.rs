@@ -151,9 +151,7 @@ mod tests {
             (true, 0, &[1], false),
             (false, 3, &[1], false),
         ] {
-            let mut source = Source::default();
-            source.is_restored = is_restored;
-            source.node = node;
+            let source = Source { is_restored, node, ..Source::default() };
             assert_eq!(is_orphan(&source, node_ids), wanted, "{is_restored} {node} {node_ids:?}");
         }
     }

@@ -109,8 +109,8 @@ fn cue_track_key(song: &ItemDetails, file: &ItemFile, likeness: &Likeness) -> u6
         return 0;
     }
 
-    let node_id = likeness.place().to_le_bytes();
-    hash(&[b"cue track", &node_id, fold(&song.artist).as_bytes(), fold(&song.title).as_bytes()])
+    let place = likeness.place().to_le_bytes();
+    hash(&[b"cue track", &place, fold(&song.artist).as_bytes(), fold(&song.title).as_bytes()])
 }
 
 /// The hash for a file with few tags that was edited, as by a change of its volume, and moved. It

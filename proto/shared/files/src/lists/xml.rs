@@ -16,7 +16,7 @@ pub(crate) fn append_text(event: &Event, text: &mut String) {
         Event::CData(part) => *text += part,
         Event::GeneralRef(reference) => {
             let name: &str = reference;
-            match (reference.resolve_char_ref(), resolve_predefined_entity(&name)) {
+            match (reference.resolve_char_ref(), resolve_predefined_entity(name)) {
                 (Ok(Some(letter)), _) => text.push(letter),
                 (_, Some(letter)) => *text += letter,
                 _ => *text += &format!("&{name};"),

@@ -78,7 +78,7 @@ fn read_text_track(file: &mut Source, track: &Range<u64>) -> Option<Vec<Chapter>
     // Each entry of `stts` is a number of samples and the duration that they share.
     let tables = find(file, &media, &[b"minf", b"stbl"])?;
     let duration_table = contents(file, &tables, &[b"stts"])?;
-    let durations = duration_table.get(8..)?.chunks_exact(8).flat_map(|entry| {
+    let durations = duration_table.get(8..)?.as_chunks::<8>().0.iter().flat_map(|entry| {
         std::iter::repeat_n(big_endian(&entry[4..]), big_endian(&entry[..4]) as usize)
     });
 
@@ -112,10 +112,10 @@ fn sample_offsets(file: &mut Source, tables: &Range<u64>) -> Option<Vec<u64>> {
 
     // `stsz` either lists each sample's size or gives one size for all.
     let common_size = big_endian(size_table.get(4..8)?);
-    let listed_sizes = size_table.get(12..)?.chunks_exact(4).map(big_endian);
+    let listed_sizes = size_table.get(12..)?.as_chunks::<4>().0.iter().map(|size| big_endian(size));
     let mut sizes = listed_sizes.chain(std::iter::repeat(common_size)).take(CHAPTERS_MAX);
     // Each entry of `stsc` gives the samples per chunk, from a certain chunk on.
-    let mut runs = run_table.get(8..)?.chunks_exact(12).peekable();
+    let mut runs = run_table.get(8..)?.as_chunks::<12>().0.iter().peekable();
     let chunk_offsets = chunk_table.get(8..)?.chunks_exact(offset_bytes).map(big_endian);
 
     let mut offsets = Vec::new();

@@ -102,12 +102,10 @@ pub(super) fn extra_rules(closeness: Closeness) -> [Option<Rule>; 2] {
 /// Only songs are listed as close matches below the full ones, because every search for an artist's
 /// song is also close to that artist.
 fn biased_rule(bias: u8, is_song: bool, closeness: Closeness) -> Rule {
-    let mut rule = Rule::default();
-    rule.bias = bias;
-    rule.close_bias = if is_song {
+    let close_bias = if is_song {
         Some(bias)
     } else {
         (closeness == Closeness::Loose).then_some(bias + CLOSE_GROUP_BIAS)
     };
-    rule
+    Rule { bias, close_bias, ..Rule::default() }
 }
