@@ -2,7 +2,7 @@
 //! pages of one listing and the retries of one call share a request.
 
 use std::num::NonZeroUsize;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use jam_engine::error::api_error::ApiError;
@@ -71,16 +71,13 @@ impl Feeds {
         read_feed(show, move |ask| in_own_task(this.clone().read_at(ask, age_max))).await
     }
 
-    pub fn forget_all(&self) {
-        self.slots().clear();
-    }
-
-    fn slots(&self) -> MutexGuard<'_, Slots> {
-        self.slots.lock().unwrap_or_else(PoisonError::into_inner)
+    fn slot(&self, ask: &Ask) -> Slot {
+        let mut slots = self.slots.lock().unwrap_or_else(PoisonError::into_inner);
+        slots.get_or_insert(ask.all_urls.clone(), Slot::default).clone()
     }
 
     async fn read_at(self: Arc<Self>, ask: Ask, age_max: Duration) -> Result<Read, ApiError> {
-        let slot = self.slots().get_or_insert(ask.all_urls.clone(), Slot::default).clone();
+        let slot = self.slot(&ask);
         let mut last = slot.lock().await;
         let recent = last.as_ref().filter(|last| last.at.elapsed() < age_max);
         if let Some(read) = recent.and_then(|last| last.read.reuse(&ask)) {

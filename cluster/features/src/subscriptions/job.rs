@@ -136,11 +136,7 @@ impl Job for RefreshFeeds {
 
     async fn run(&mut self, leader: &Leader) {
         let now = Instant::now();
-        if self.leads_since.is_none() {
-            self.leads_since = Some(now);
-            // The previous leader may have seen newer versions.
-            self.client.feeds.forget_all();
-        }
+        let leads_since = *self.leads_since.get_or_insert(now);
 
         let state = leader.group.read(Shard::clone);
         self.notice_losses(&state);
@@ -169,7 +165,8 @@ impl Job for RefreshFeeds {
 
         for (id, stored) in due {
             if self.has_room_for(stored) {
-                let task = self.tasks.spawn(refresh::run(self.client.clone(), stored.clone()));
+                let refresh = refresh::run(self.client.clone(), stored.clone(), leads_since);
+                let task = self.tasks.spawn(refresh);
                 self.damaged.remove(&id);
                 self.running.insert(id, task);
             }

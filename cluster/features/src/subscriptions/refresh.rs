@@ -17,6 +17,7 @@ use jam_proto::phrase;
 use jam_proto::phrase::Phrased;
 use jam_proto::wire::log::v1::library_change::Kind;
 use jam_proto::wire::log::v1::{KeepUpload, RemoveItems, StoredSubscription, UpdateSubscription};
+use tokio::time::Instant;
 
 use super::client::FeedClient;
 use super::download::Download;
@@ -72,13 +73,14 @@ struct Refresh {
 pub(super) async fn run(
     client: FeedClient,
     stored: Arc<StoredSubscription>,
+    leads_since: Instant,
 ) -> Result<Ending, ApiError> {
     let memory = client.open(stored.clone()).await?.memory.ok_or_else(lost)?;
     let revision = stored.record.as_ref().map_or(0, |record| record.revision);
     let committed = memory.to_json();
     let mut refresh = Refresh { client, stored, memory, revision, committed, failure: None };
 
-    match refresh.read().await {
+    match refresh.read(leads_since).await {
         Ok(true) => refresh.deliver().await?,
         Ok(false) => {}
         Err(error) => refresh.failure = Some(error.into()),
@@ -111,12 +113,13 @@ impl Refresh {
 
     /// Reads the feed, unless it is unchanged and nothing needs its entries. Returns whether it
     /// has.
-    async fn read(&mut self) -> Result<bool, ApiError> {
+    async fn read(&mut self, leads_since: Instant) -> Result<bool, ApiError> {
         let shelf = self.shelf();
         let mut needs_entries = !self.stored.wanted.is_empty()
             || !shelf.lost().is_empty()
             || self.memory.show.latest.map(u32::from) != Some(self.stored.keep);
-        let mut age_max = SHARED_FOR;
+        // The previous leader may have seen a newer version than one that was read before.
+        let mut age_max = SHARED_FOR.min(leads_since.elapsed());
         if self.is_requested() {
             needs_entries |= !std::mem::take(&mut self.memory.unplayable).is_empty();
             self.memory.fetched.clear();
