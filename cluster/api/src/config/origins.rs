@@ -277,7 +277,7 @@ mod tests {
         let method = if uri.contains(RPC_PATHS) { Method::POST } else { Method::GET };
         let mut request = Request::builder().version(version).uri(uri).method(method);
         for (name, value) in headers {
-            request = request.header(*name, *value);
+            request = request.header(*name, value.as_bytes());
         }
         let request = request.body(()).expect("a request");
 

@@ -99,7 +99,7 @@ mod tests {
         ] {
             let mut headers = HeaderMap::new();
             for line in lines {
-                headers.append(FORWARDED_FOR, line.parse().expect("a header"));
+                headers.append(FORWARDED_FOR, line.as_bytes().try_into().expect("a header"));
             }
             let found = proxies.client(from.parse().expect("an address"), &headers);
             assert_eq!(found, client.parse::<IpAddr>().expect("an address"), "{from} {lines:?}");

@@ -83,7 +83,7 @@ impl Request {
             .uri(&url[Position::BeforePath..Position::AfterQuery])
             .header(HOST, &url[Position::BeforeHost..Position::AfterPort]);
         for header in &self.headers {
-            request = request.header(header.name, header.value.as_str());
+            request = request.header(header.name, header.value.as_bytes());
         }
         if let Some(cookies) = self.cookies.header(url) {
             request = request.header(COOKIE, cookies);

@@ -58,7 +58,7 @@ async fn refusal(address: &str, limits: Limits) -> String {
 async fn redirects_are_followed_and_an_unchanged_feed_is_not_sent_again() {
     let server = serve(&[
         "302 Found\r\nLocation: /new\r\n\r\n",
-        "200 OK\r\nETag: v1\r\n\r\nfeed",
+        "200 OK\r\nETag: été\r\n\r\nfeed",
         "304 Same\r\n\r\n",
     ]);
 
@@ -69,7 +69,7 @@ async fn redirects_are_followed_and_an_unchanged_feed_is_not_sent_again() {
 
     let requests: Vec<_> = server.requests.try_iter().collect();
     assert!(requests[1].starts_with("GET /new ") && requests[1].contains("Basic YW5uOnMzY3JldA=="));
-    assert!(!requests[1].contains("Referer") && requests[2].contains("If-None-Match: v1"));
+    assert!(!requests[1].contains("Referer") && requests[2].contains("If-None-Match: été"));
 }
 
 #[tokio::test]
