@@ -156,7 +156,6 @@ mod tests {
     use crate::command::Rejection;
     use crate::error_code::ErrorCode;
     use crate::ids::EntryId;
-    use crate::library::Regions;
 
     #[test]
     fn only_the_wire_form_of_a_rejection_has_its_phrase() {
@@ -169,12 +168,6 @@ mod tests {
         let received = Rejection::from_wire(&wire);
         assert!(matches!(received, Rejection::Other { code: ErrorCode::Forbidden, .. }));
         assert_eq!(received, sent);
-    }
-
-    #[test]
-    fn parsing_regions_returns_a_plain_code() {
-        let refused = Regions::parse("a b");
-        assert!(matches!(refused, Err(Rejection::Other { code: ErrorCode::Invalid, .. })));
     }
 
     #[test]

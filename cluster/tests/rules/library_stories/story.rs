@@ -22,8 +22,8 @@ use super::world::{SOURCES, Setup};
 
 /// Longer than a node takes to scan what the system has reported.
 const NOTICE: Duration = Duration::from_millis(1200);
-/// Longer than a node takes to copy a marked song.
-const COPYING: Duration = Duration::from_secs(2);
+/// Longer than a node takes to copy a marked song. It looks for such songs every 3 s.
+const COPYING: Duration = Duration::from_secs(4);
 /// Each costs a call after every step.
 const GROUP_MARKS_MAX: usize = 3;
 

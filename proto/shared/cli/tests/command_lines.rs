@@ -408,7 +408,7 @@ fn the_version_may_name_a_commit() {
 
 #[test]
 fn scripts_follow_the_same_rules() {
-    let top = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).expect("the workspace");
+    let top = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(3).expect("the workspace");
     let run = |script: &Path, word: &str, variables: &[(&str, &str)]| {
         let mut command = Command::new(script);
         command.arg(word).envs(variables.iter().copied()).stdin(Stdio::null());
