@@ -177,7 +177,8 @@ impl From<BackupError> for Failure {
             BackupError::File { flaw: Flaw::Io(_) | Flaw::Store(_) | Flaw::Absent, .. }
             | BackupError::InTheWay(_)
             | BackupError::InUse(_)
-            | BackupError::NotEmpty(_) => ErrorCode::Local,
+            | BackupError::NotEmpty(_)
+            | BackupError::NoSpace { .. } => ErrorCode::Local,
             BackupError::File { .. } => ErrorCode::BackupUnusable,
         };
         Self::refused(code, error.to_string())

@@ -49,6 +49,26 @@ async fn opens(fixture: &str) {
 }
 
 #[tokio::test]
+async fn a_backup_that_needs_copies_of_songs_does_not_fill_the_disk() {
+    if !jam_testkit::has_user_namespaces() {
+        return;
+    }
+    let mut cluster = Cluster::of_nodes(1, &["--renditions", "none"]);
+    unpack("data-of-level-3.tar.gz", &cluster.data(1));
+
+    // No hard link reaches another file system.
+    let mount = r#"mkdir "$0" && mount -t tmpfs -o size=10m tmpfs "$0" && exec "$@""#;
+    let backups = cluster.data(1).join("backups").display().to_string();
+    cluster
+        .set_launcher(1, &["unshare", "--map-root-user", "--mount", "sh", "-c", mount, &backups]);
+    cluster.run(1);
+
+    let advice = "the songs do not fit into";
+    wait("the reason in the log", async || cluster.log(1).contains(advice).then_some(())).await;
+    assert_eq!(cluster.status(1).await.expect("it runs").level, 3);
+}
+
+#[tokio::test]
 async fn a_raise_waits_for_its_backup_which_then_restores_whole() {
     let mut cluster = Cluster::of_nodes(1, &["--renditions", "none"]);
     let data = cluster.data(1);

@@ -62,6 +62,14 @@ pub enum BackupError {
     /// A restore would overwrite a node's data.
     #[error("{0} is not empty; move it away, or name a new folder with --data")]
     NotEmpty(PathBuf),
+    /// Songs can't be linked, and their copies would fill the disk.
+    #[error("the songs do not fit into {folder}; free {missing_mib} MiB on its disk")]
+    NoSpace {
+        /// Where they would go.
+        folder: PathBuf,
+        /// How much more space they need.
+        missing_mib: u64,
+    },
 }
 
 /// Attaches a path to an error.
