@@ -110,7 +110,10 @@ fn to_event(what: record::What, node: u64, life: u32, begun_ns: i64) -> What {
         record::What::Applied { term, index, entry } => {
             let entry = match entry {
                 record::Entry::Blank => Entry::Blank,
-                record::Entry::Members(text) => Entry::Membership(text),
+                // Equal memberships need equal texts, also beside a jamd of release 38bf09b4c.
+                record::Entry::Members(text) => {
+                    Entry::Membership(text.replace(", place: ", ", node_id: "))
+                }
                 record::Entry::Batch(bytes) => Entry::Batch(Hex(decode(&bytes))),
             };
             What::Applied { node, life, index, term, entry }
