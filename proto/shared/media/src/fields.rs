@@ -133,7 +133,8 @@ pub(crate) fn decode_undeclared(tags: &mut [Fields]) -> TextDecoder {
 
     for field in tags.iter_mut().flat_map(|tag| &mut tag.0) {
         if let Some(bytes) = field.undeclared.take() {
-            field.text = decoder.decode(&bytes);
+            let text = decoder.decode(&bytes);
+            field.text = text.trim_end_matches(char::REPLACEMENT_CHARACTER).to_owned();
         }
     }
     decoder

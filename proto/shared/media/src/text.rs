@@ -1,5 +1,5 @@
-//! Turns bytes into text. A byte order mark or an XML declaration gives the encoding. Other text is
-//! UTF-8 if it is valid as that, and otherwise in the code page that chardetng detects.
+//! Turns bytes into text. A byte order mark gives the encoding, and so does valid UTF-8 outside
+//! ASCII. Other text is in the encoding that its XML declaration names, or that chardetng detects.
 
 use chardetng::{EncodingDetector, Iso2022JpDetection, Utf8Detection};
 use encoding_rs::{Encoding, UTF_8};
@@ -10,7 +10,7 @@ use quick_xml::events::Event;
 const SAMPLE_BYTES_MAX: usize = 1 << 20;
 /// chardetng is tuned for whole pages. From fewer bytes outside ASCII than this, it reads `Mylène`
 /// as `Mylčne`, unless it has a prior. On more text, a prior would rule out Polish and Turkish.
-const EVIDENCE_BYTES_MIN: usize = 6;
+const EVIDENCE_BYTES_MIN: usize = 10;
 /// chardetng takes its prior as a top-level domain. Of those that expect Windows-1252, this one
 /// still lets a word such as `Кино` through.
 const PRIOR: &[u8] = b"is";
@@ -72,8 +72,17 @@ impl TextDecoder {
 fn known_encoding(text: &[u8]) -> Option<&'static Encoding> {
     let marked = Encoding::for_bom(text).map(|(encoding, _)| encoding);
     marked
+        .or_else(|| shows_utf8(text).then_some(UTF_8))
         .or_else(|| declared_in_xml(text))
-        .or_else(|| str::from_utf8(text).is_ok().then_some(UTF_8))
+        .or_else(|| text.is_ascii().then_some(UTF_8))
+}
+
+/// Whether the text is UTF-8 beyond ASCII. A field of fixed length may cut its last character.
+fn shows_utf8(text: &[u8]) -> bool {
+    match str::from_utf8(text) {
+        Ok(text) => !text.is_ascii(),
+        Err(error) => error.error_len().is_none() && !text[..error.valid_up_to()].is_ascii(),
+    }
 }
 
 fn declared_in_xml(text: &[u8]) -> Option<&'static Encoding> {
@@ -107,6 +116,9 @@ mod tests {
             assert_eq!(decode_text(&WINDOWS_1252.encode(name).0), name);
         }
         assert_eq!(decode_text(&WINDOWS_1251.encode("Кино").0), "Кино");
+
+        let icelandic = "Sigur Rós - Ágætis byrjun - Viðrar vel til loftárása";
+        assert_eq!(decode_text(&WINDOWS_1252.encode(icelandic).0), icelandic);
     }
 
     #[test]
@@ -121,13 +133,14 @@ mod tests {
     }
 
     #[test]
-    fn a_declaration_counts_unless_a_byte_order_mark_precedes_it() {
+    fn a_declaration_counts_unless_the_text_was_converted_to_unicode() {
         let text = "<?xml version='1.0' encoding='ISO-8859-15'?><a>5 €</a>";
         assert_eq!(decode_text(&ISO_8859_15.encode(text).0), text);
         assert_eq!(decode_text(format!("\u{feff}{text}").as_bytes()), text);
+        assert_eq!(decode_text(text.as_bytes()), text);
 
-        let converted = text.replace("ISO-8859-15", "utf-16");
-        assert_eq!(decode_text(converted.as_bytes()), converted);
+        let ascii = "<?xml version='1.0' encoding='utf-16'?><a>5</a>";
+        assert_eq!(decode_text(ascii.as_bytes()), ascii);
     }
 
     #[test]

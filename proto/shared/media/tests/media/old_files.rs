@@ -68,6 +68,8 @@ fn all_tags_of_a_file_decide_its_code_page() {
     // ID3v1 ends in the middle of a character.
     let long = "1 我们的春天来了 让一切随风而去吧";
     assert_eq!(title_with(GBK, long, long), long);
+    let cut = title_with(encoding_rs::UTF_8, "", "Звезда по имени Солнце");
+    assert_eq!(cut, "Звезда по имени");
 }
 
 #[test]
