@@ -219,9 +219,13 @@ fn check_quorum(survey: &Survey, found: &mut Findings) {
     } else {
         "see `jam cluster recover --help`"
     };
+    let effect = match survey.why_not_serving() {
+        Some(_) => "it can't serve",
+        None => "edits are refused. Playback continues",
+    };
     found.add(
         Kind::NoQuorum,
-        format!("Node {asked} reaches {answering} of {voters} voters, so edits are refused. Playback continues."),
+        format!("Node {asked} reaches {answering} of {voters} voters, so {effect}."),
         format!("Start the other nodes, or fix the network. If their disks are permanently lost, {recovery}."),
     );
 }

@@ -43,7 +43,7 @@ pub(super) async fn status(cluster: &mut ClusterConnection, output: Output) -> R
     };
 
     let mut lines = vec![headline(&survey), table(&survey)];
-    lines.extend(survey.why_not_serving().map(|why| format!("Nothing is served: {why}.")));
+    lines.extend(survey.why_not_serving().map(|why| format!("This node does not serve: {why}.")));
     lines.extend(survey.older_builds());
     lines.extend(survey.level_hold().map(|hold| format!("{} {}", hold.what, hold.advice)));
     if survey.has_names()

@@ -99,7 +99,14 @@ async fn cause_of_delay(admin: &Options, data: &Path) -> Option<String> {
 
     let log = text::path(&data.join(node::LOG));
     Some(match why_not_serving(admin).await {
-        Some(why) => format!("The party can't begin yet: {why}. The node's log is {log}."),
+        Some(why) => {
+            let server = &admin.servers.first()?.0.first()?.address;
+            let token = text::path(admin.token_file.as_ref()?);
+            format!(
+                "The party can't begin yet: {why}. On this machine, that is `--servers {server} \
+                 --token-file {token}`. The node's log is {log}."
+            )
+        }
         None => format!("Waiting for the node to catch up with the party. Its log is {log}."),
     })
 }

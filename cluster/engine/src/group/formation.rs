@@ -180,7 +180,9 @@ impl Local {
         let running = self.running.clone();
         let unique = self.unique.clone();
         let addresses = self.config.addresses.clone();
-        let service = PeerService::new(self.folder.clone(), founder, running, unique, addresses);
+        let level = self.config.levels.allowed;
+        let folder = self.folder.clone();
+        let service = PeerService::new(folder, founder, running, unique, addresses, level);
         PeerServer::new(service)
             .max_decoding_message_size(MESSAGE_BYTES_MAX)
             .max_encoding_message_size(MESSAGE_BYTES_MAX)

@@ -42,7 +42,7 @@ pub enum Held {
     },
     /// Members that don't answer may run an older build.
     #[error(
-        "{} answer, and may run an older build: start them, or run `jam cluster feature-level raise --force` if they are permanently lost",
+        "{} answer, and may run an older build: start each such node, or run `jam cluster feature-level raise --force` if it is permanently lost",
         silent_nodes(.0)
     )]
     Silent(Vec<u64>),
@@ -147,8 +147,8 @@ mod tests {
     fn the_error_message_says_what_to_do() {
         assert_eq!(
             Held::Silent(vec![2, 3]).to_string(),
-            "nodes 2, 3 do not answer, and may run an older build: start them, or run `jam cluster feature-level raise --force` if they \
-             are permanently lost"
+            "nodes 2, 3 do not answer, and may run an older build: start each such node, or run `jam cluster feature-level raise --force` if it \
+             is permanently lost"
         );
     }
 }

@@ -6,6 +6,7 @@ use std::sync::{Arc, OnceLock};
 
 use futures_util::stream::BoxStream;
 use futures_util::{StreamExt, TryFutureExt, TryStreamExt};
+use jam_proto::level::FeatureLevel;
 use jam_proto::shard::Holder;
 use jam_proto::wire::peer::v1::peer_server::Peer;
 use jam_proto::wire::peer::v1::{
@@ -34,6 +35,8 @@ pub struct PeerService {
     unique: Arc<Unique>,
     /// The addresses at which this node is reached.
     addresses: Addresses,
+    /// The highest feature level that this node allows.
+    level_allowed: FeatureLevel,
     /// Limits how often refused calls are logged.
     refusals: Arc<LogLimit>,
 }
@@ -47,9 +50,10 @@ impl PeerService {
         running: Arc<OnceLock<Arc<Handle>>>,
         unique: Arc<Unique>,
         addresses: Addresses,
+        level_allowed: FeatureLevel,
     ) -> Self {
         let refusals = Arc::default();
-        Self { folder, founder, running, unique, addresses, refusals }
+        Self { folder, founder, running, unique, addresses, level_allowed, refusals }
     }
 
     fn running(&self) -> Result<&Arc<Handle>, Status> {
@@ -84,6 +88,7 @@ impl Peer for PeerService {
             node: own.node.unwrap_or(0),
             address: self.addresses.peers.clone(),
             client_address: self.addresses.clients.clone(),
+            level: self.level_allowed.0,
             ..HelloReply::default()
         };
         reply.set_stage(match own.stage {
@@ -105,7 +110,6 @@ impl Peer for PeerService {
             };
             reply.replacement = replacement.filter(is_free).unwrap_or(0);
             reply.node_id_is_taken = handle.has_node_id(caller_id);
-            reply.level = handle.levels.allowed.0;
             reply.is_drained = *handle.drained.borrow();
         }
         self.unique.answer_with(&hello, self.running.get(), &mut reply);

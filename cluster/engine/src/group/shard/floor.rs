@@ -28,6 +28,8 @@ pub(super) enum Obstacle {
     NoLeader,
     #[error(transparent)]
     Members(Held),
+    #[error("its voters run an older build. Upgrade them")]
+    OlderVoters,
     #[error("{0}")]
     Backup(String),
     #[error("its leader, node {0}, has not raised it yet. If this lasts, read that node's log")]
@@ -61,7 +63,9 @@ impl Group {
     pub async fn expect_serving(&self) -> Result<(), ApiError> {
         let needs_operator = matches!(
             *self.inner.obstacle.borrow(),
-            Some(Obstacle::Hold | Obstacle::Members(_) | Obstacle::Backup(_))
+            Some(
+                Obstacle::Hold | Obstacle::Members(_) | Obstacle::OlderVoters | Obstacle::Backup(_)
+            )
         );
         if !needs_operator {
             // The level is checked again below, so a timeout needs no handling.
@@ -81,7 +85,9 @@ impl Group {
         Some(match &*self.inner.obstacle.borrow() {
             Some(obstacle) => format!(
                 "this build serves from feature level {floor} on, and the cluster stays at level \
-                 {level}: {obstacle}"
+                 {level}: {obstacle}. Nobody can log in meanwhile, so `jam cluster` may need \
+                 `--servers` with a node's address, and `--token-file` with the file `admin-token` \
+                 in that node's data folder"
             ),
             None => "this node is starting, and waits for a leader".to_owned(),
         })
@@ -116,6 +122,8 @@ impl Group {
         let members = self.inner.handle.member_levels().await;
         Some(match decide(self.read(Shard::level), &members, /* force */ false) {
             Ok(_) => Obstacle::Leader(node_id::of(leader)),
+            // This node allows more, but it is an edge, which does not count.
+            Err(Held::AtTop(_)) => Obstacle::OlderVoters,
             Err(held) => Obstacle::Members(held),
         })
     }
