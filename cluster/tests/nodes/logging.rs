@@ -89,7 +89,7 @@ fn lines_of<'a>(log: &'a str, request: &str) -> Vec<&'a str> {
 
 #[tokio::test]
 async fn a_request_is_traced_through_the_nodes_without_user_names() {
-    let cluster = Cluster::start(3, &["--log=jam_api=debug"]).await;
+    let cluster = Cluster::start(3, &["--log=jam=debug"]).await;
     let mut session = Session::open(&cluster, 1, 1).await;
     let room = create(&cluster, &mut session, 1).await;
     let (leader, _) = cluster.leader().await;
