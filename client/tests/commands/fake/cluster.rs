@@ -2,10 +2,10 @@
 
 use jam_proto::level::FeatureLevel;
 use jam_proto::wire::v1 as wire;
-use tonic::{Request, Response, Status};
+use tonic::{Code, Request, Response, Status};
 use wire::cluster_server::Cluster;
 
-use super::{CLUSTER_ID, FakeNode, Fault, not_faked};
+use super::{CLUSTER_ID, FakeNode, Fault, not_faked, refusal};
 
 type NoPieces = tokio_stream::Empty<Result<wire::BackupPiece, Status>>;
 
@@ -58,7 +58,7 @@ impl Cluster for FakeNode {
         &self,
         _: Request<wire::InspectRequest>,
     ) -> Result<Response<wire::InspectReply>, Status> {
-        Err(not_faked())
+        Err(refusal(Code::PermissionDenied, "forbidden", "only an operator may do this"))
     }
 
     async fn transfer(
