@@ -82,12 +82,14 @@ pub fn decide(
 
 impl Handle {
     /// Asks each member, this node included, which feature level it allows. Edges do not count, nor
-    /// do personal machines that are away.
+    /// do personal machines that are away. Below the floor, nothing is served meanwhile, so only a
+    /// voter is waited for.
     pub async fn member_levels(&self) -> Vec<MemberLevel> {
         let membership = self.raft.metrics().borrow_watched().membership_config.clone();
         let counted = membership.nodes().filter(|(id, _)| !jam_proto::node_id::is_edge(**id));
         let counted: Vec<_> = counted.collect();
         let membership = &membership;
+        let is_below_floor = self.state.read().shard.level() < FeatureLevel::FLOOR;
         let asking = counted.into_iter().map(|(&id, node)| async move {
             let allowed = match self.own.node == Some(id) {
                 true => Some(self.levels.allowed),
@@ -95,7 +97,8 @@ impl Handle {
             };
             let votes = membership.voter_ids().any(|it| it == id);
             let record = self.state.read().shard.machine(id).cloned();
-            let may_be_away = record.is_some_and(|it| it.is_personal && (it.is_away || !votes));
+            let may_be_away = (is_below_floor && !votes)
+                || record.is_some_and(|it| it.is_personal && (it.is_away || !votes));
             (allowed.is_some() || !may_be_away)
                 .then_some(MemberLevel { node_id: node.node_id, allowed })
         });
