@@ -18,7 +18,6 @@ mod hostings;
 pub(crate) mod levels;
 mod library;
 mod lifetimes;
-mod lineage;
 mod lost;
 mod machines;
 mod nodes;
@@ -260,7 +259,7 @@ impl Shard {
                 self.set_setting(setting).map(|()| Applied::only(Outcome::Level(self.core.level)))
             }
 
-            Some(Op::OpenSession(open)) => self.open_session(open, times.aged),
+            Some(Op::OpenSession(open)) => self.sessions.apply_open(&self.core, open, times.aged),
             Some(Op::Command(command)) => self.command(command, times),
             Some(Op::RegisterTrack(register)) => {
                 let deferred = &mut self.features.deferred;

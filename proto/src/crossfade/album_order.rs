@@ -6,11 +6,10 @@
 use crate::event::Entry;
 use crate::ids::{EntryId, TrackId};
 use crate::library::{Group, Item, ItemId, Library};
-use crate::shard::Shard;
 use crate::wire::log::v1::ItemDetails;
 use crate::wire::v1::AlbumPlace;
 
-/// What is known of songs besides their queue entries. A node has a [`Shard`]. A client has only an
+/// What is known of songs besides their queue entries. A node has a `Shard`. A client has only an
 /// empty [`Library`], so it goes by the entries alone.
 pub trait Metadata {
     /// The library.
@@ -68,16 +67,6 @@ enum Numbering {
     Apart,
     /// The numbers are missing or equal, or the first song may be the last of its disc.
     Undecided,
-}
-
-impl Metadata for Shard {
-    fn library(&self) -> &Library {
-        Shard::library(self)
-    }
-
-    fn album_place(&self, track: TrackId) -> Option<&AlbumPlace> {
-        self.track(&track)?.album_place.as_deref()
-    }
 }
 
 impl Metadata for Library {

@@ -1,7 +1,13 @@
-//! The records that machines publish about themselves, in a cluster that grows by join tokens.
+//! The records that machines publish about themselves, in a cluster that grows by join tokens,
+//! and the rights that end when a machine is removed.
 
-use super::{Holder, Outcome, Shard};
+use super::{Applied, Holder, Outcome, Shard, Times};
+use crate::author::Author;
 use crate::convert::Malformed;
+use crate::event::EventKind;
+use crate::ids::PersonId;
+use crate::people::Person;
+use crate::rules::{MemberChange, Role};
 use crate::wire::log::v1::{Machine, MachineKey};
 use crate::{limits, node_id};
 
@@ -83,6 +89,53 @@ impl Shard {
             other.ends_party && other.node != node && !self.is_superseded(other.node)
         };
         machine.is_personal && (machine.is_away || self.machines.values().any(has_ended_party))
+    }
+}
+
+impl Shard {
+    /// If this node was removed, ends what `jam host --join` gave it, including its host's role as
+    /// a DJ.
+    pub(super) fn end_rights_of_node(&mut self, node: u64, times: Times, applied: &mut Applied) {
+        if node == 0 || !self.is_removed(node) {
+            return;
+        }
+
+        self.end_hosting(node);
+        let locked = self.core.people.end_rights_of(node, times.aged);
+        self.end_roles_of(&locked, times, applied);
+    }
+
+    /// Takes from locked accounts the DJ roles that their machines gave them, and ends their
+    /// invitations.
+    pub(super) fn end_roles_of(
+        &mut self,
+        locked: &[PersonId],
+        times: Times,
+        applied: &mut Applied,
+    ) {
+        for &id in locked {
+            self.core.rules.playlists.end_invitations_of(&mut self.features.playlists, id);
+            let Some(Person { author, rooms, .. }) = self.core.people.get(id).cloned() else {
+                continue;
+            };
+
+            let dj_rooms = rooms.into_iter().filter(|(_, membership)| membership.role == Role::Dj);
+            for (code, _) in dj_rooms {
+                let is_still_dj = self
+                    .room(&code)
+                    .is_some_and(|room| room.member_role(&author) == Some(Role::Dj));
+                if is_still_dj {
+                    let kick = EventKind::MemberChanged {
+                        person: author.clone(),
+                        change: MemberChange::Kick,
+                    };
+                    let event = self.append(&code, kick, &Author::default(), times.without_lead());
+                    applied.events.push((code, vec![event]));
+                }
+            }
+        }
+
+        self.room_editor().settle_picks(applied, times);
     }
 }
 

@@ -1,16 +1,17 @@
 //! Opens sessions, and decides what an outcome implies for earlier attempts at the same operation.
 
-use super::sessions::Opening;
-use super::{Applied, Outcome, Shard};
+use super::sessions::{Opening, Sessions};
+use super::{Applied, Core, Outcome};
 use crate::convert::{Malformed, session_user};
 use crate::ids::{Origin, SessionId};
 use crate::time::SharedTime;
 use crate::wire::log::v1 as log;
 
-impl Shard {
-    /// Opens a session, after expiring idle ones.
-    pub(super) fn open_session(
+impl Sessions {
+    /// Opens a session by the rules in force, after expiring idle ones.
+    pub(super) fn apply_open(
         &mut self,
+        core: &Core,
         open: &log::OpenSession,
         aged: SharedTime,
     ) -> Result<Applied, Malformed> {
@@ -18,8 +19,8 @@ impl Shard {
         let user = session_user(&open.person, &open.user)?;
         let origin = Origin::optional(&open.origin)?;
 
-        self.sessions.expire(aged, Some(id));
-        Ok(self.core.rules.storage.open_session(&mut self.sessions, id, user, origin, aged))
+        self.expire(aged, Some(id));
+        Ok(core.rules.storage.open_session(self, id, user, origin, aged))
     }
 }
 

@@ -2,7 +2,6 @@
 
 mod checks;
 mod renames;
-mod roles;
 
 use imbl::OrdSet;
 

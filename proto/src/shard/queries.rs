@@ -17,6 +17,7 @@ use super::features::{Features, View};
 use super::{Core, Shard};
 use crate::author::{Author, User};
 use crate::command::{Command, Rejection};
+use crate::crossfade::Metadata;
 use crate::denial::Denial;
 use crate::ids::{PersonId, RoomCode, TrackId};
 use crate::library::{Item, ItemId, ItemState, Library, Member, Selection, Viewer};
@@ -29,8 +30,7 @@ use crate::rules::Role;
 use crate::speakers::Speakers;
 use crate::time::SharedTime;
 use crate::wire::log::v1 as log;
-use crate::wire::v1::LinkKind;
-use crate::wire::v1::Track;
+use crate::wire::v1::{AlbumPlace, LinkKind, Track};
 
 impl Shard {
     /// The core state, which most queries of features take as their first argument.
@@ -394,5 +394,15 @@ impl Shard {
     /// from a viewer.
     pub fn restriction_in(&self, viewer: &Viewer, selection: Selection) -> Option<Rejection> {
         self.view().restriction_in(viewer, selection)
+    }
+}
+
+impl Metadata for Shard {
+    fn library(&self) -> &Library {
+        Shard::library(self)
+    }
+
+    fn album_place(&self, track: TrackId) -> Option<&AlbumPlace> {
+        self.track(&track)?.album_place.as_deref()
     }
 }

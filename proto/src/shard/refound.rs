@@ -1,4 +1,5 @@
-//! The state with which a new cluster starts from the backup of another one.
+//! The state with which a new cluster starts from the backup of another one. It records which
+//! cluster that was, and so the record survives further backups.
 
 use super::{Applied, Outcome, Shard, levels};
 use crate::convert::Malformed;
@@ -14,6 +15,22 @@ enum Logins {
 }
 
 impl Shard {
+    /// The lineage of the cluster that has this state and this id. An original cluster is its own
+    /// origin, founded at time 0.
+    pub fn lineage(&self, cluster_id: &[u8]) -> log::Lineage {
+        let original = || log::Lineage { origin: cluster_id.to_vec(), founded_unix: 0 };
+        self.lineage.clone().unwrap_or_else(original)
+    }
+
+    /// Records that a new cluster is founded from this state, which is that of the cluster
+    /// `parent_id`.
+    pub fn descend_from(&mut self, parent_id: &[u8], now_unix: i64) {
+        let parent = self.lineage(parent_id);
+        // A wrong date must not make the new cluster seem older than its parent.
+        let founded_unix = now_unix.max(parent.founded_unix.saturating_add(1));
+        self.lineage = Some(log::Lineage { founded_unix, ..parent });
+    }
+
     /// Returns the state with which a new cluster starts. It keeps rooms, tracks and accounts, and
     /// drops what only the old cluster could vouch for: logins, invites, signing keys, sessions,
     /// live sound, votes to skip, and the Raft ids of nodes. A login or an invite may have been
@@ -155,5 +172,25 @@ fn end_logins(wire: &mut log::ShardSnapshot) {
         for person in &mut people.people {
             person.devices.clear();
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::wire::log::v1::Lineage;
+
+    #[test]
+    fn each_recovery_keeps_the_origin_and_is_later_than_its_parent() {
+        let mut first = Shard::default();
+        assert_eq!(first.lineage(b"a"), Lineage { origin: b"a".to_vec(), founded_unix: 0 });
+
+        first.descend_from(b"a", 500);
+        let mut second = first.refounded().expect("a state");
+        assert_eq!(second.lineage(b"b"), Lineage { origin: b"a".to_vec(), founded_unix: 500 });
+
+        second.descend_from(b"b", 100);
+        let third = second.refounded().expect("a state");
+        assert_eq!(third.lineage(b"c"), Lineage { origin: b"a".to_vec(), founded_unix: 501 });
     }
 }
