@@ -10,7 +10,7 @@ use quick_xml::events::Event;
 const SAMPLE_BYTES_MAX: usize = 1 << 20;
 /// chardetng is tuned for whole pages. From fewer bytes outside ASCII than this, it reads `Mylène`
 /// as `Mylčne`, unless it has a prior. On more text, a prior would rule out Polish and Turkish.
-const EVIDENCE_BYTES_MIN: usize = 10;
+const EVIDENCE_BYTES_MIN: usize = 7;
 /// chardetng takes its prior as a top-level domain. Of those that expect Windows-1252, this one
 /// still lets a word such as `Кино` through.
 const PRIOR: &[u8] = b"is";
