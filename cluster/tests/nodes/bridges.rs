@@ -110,7 +110,7 @@ async fn a_bridge_listens_only_with_a_device_and_logs_neither_operations_nor_its
     ann.done(&["create", "Home"]).await;
     let applied = async || cluster.status(1).await.expect("a status").nodes[0].applied;
     // The setup code is the last entry that a new node writes by itself.
-    wait("the setup code", async || cluster.log(1).contains("jam register").then_some(())).await;
+    wait("the setup code", async || cluster.data(1).join("claim").exists().then_some(())).await;
     let unlisted = applied().await;
     let _bridge = start_bridge(&ann, "Home").await;
     // Its only operation lists it as a house speaker.
