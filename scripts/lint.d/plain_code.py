@@ -102,7 +102,7 @@ def unexplained_discards(source: str) -> Iterator[Finding]:
     for number, line in enumerate(source.splitlines(), start=1):
         text = line.strip()
         if not DISCARD.match(text):
-            is_explained = text.startswith("//")
+            is_explained = text.startswith("//") or (is_explained and text.startswith("#["))
         elif not is_explained and "; //" not in text:
             yield Finding(number, "handle this result, or say in a comment why it does not matter")
 

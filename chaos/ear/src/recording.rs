@@ -125,12 +125,8 @@ fn parse_wav(bytes: &[u8]) -> Result<(u32, Vec<f32>), &'static str> {
             b"data" => {
                 let (rate, channels) = format.ok_or("its sound comes before its format")?;
                 let frames = body.chunks_exact(2 * channels).map(|frame| {
-                    let sum: i32 = frame
-                        .as_chunks::<2>()
-                        .0
-                        .iter()
-                        .map(|s| i32::from(i16::from_le_bytes([s[0], s[1]])))
-                        .sum();
+                    let (samples, _) = frame.as_chunks();
+                    let sum: i32 = samples.iter().map(|s| i32::from(i16::from_le_bytes(*s))).sum();
                     sum as f32 / channels as f32
                 });
                 return Ok((rate, frames.collect()));
