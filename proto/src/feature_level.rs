@@ -143,10 +143,13 @@ impl FeatureLevel {
     /// A later hand-off cancels an earlier one for good, and a restarted speaker is no louder than
     /// it was.
     pub const LATEST_HANDOFF: Self = Self(24);
+    /// Guests have one evening, only operators create accounts, and private playlists, listening
+    /// and stations' addresses stay private. Restrictions are derived, and no longer lent.
+    pub const PRIVATE: Self = Self(25);
     /// The lowest level at which a node serves.
     pub const FLOOR: Self = Self(24);
     /// The highest level that this build knows.
-    pub const CURRENT: Self = Self(24);
+    pub const CURRENT: Self = Self(25);
 }
 
 impl fmt::Display for FeatureLevel {
