@@ -321,7 +321,7 @@ pub(super) fn base_config(
         renditions: Vec::new(),
         packs_bytes: 1 << 30,
         hot_bytes: 1 << 20,
-        expire_rooms_after: Duration::from_secs(90 * 24 * 3600),
+        expire_rooms_after: None,
         forget_after: Duration::from_secs(7 * 24 * 3600),
         songs_store: None,
         backups: None,

@@ -153,9 +153,9 @@ pub struct Args {
     /// How long a song is kept after the last room has played it, if no queue has it
     #[arg(long, value_name = "7d|12h|30m", default_value = "7d", value_parser = time_span)]
     pub forget_after: Duration,
-    /// How long a room is kept without listeners or edits
-    #[arg(long, value_name = "90d|12h|30m", default_value = "90d", value_parser = time_span)]
-    pub expire_rooms_after: Duration,
+    /// Close a room that has had no listener or edit for this long [default: keep it]
+    #[arg(long, value_name = "90d|12h|30m", value_parser = time_span)]
+    pub expire_rooms_after: Option<Duration>,
     /// Where to keep an extra copy of every song: s3://BUCKET/PREFIX (with AWS_ENDPOINT and similar
     /// variables) or file:///FOLDER
     #[arg(long, value_name = "URL")]
@@ -235,8 +235,8 @@ pub struct Config {
     pub hot_bytes: u64,
     /// How long a song that no room needs is kept.
     pub forget_after: Duration,
-    /// How long a room that nobody uses is kept.
-    pub expire_rooms_after: Duration,
+    /// How long a room that nobody uses is kept. `None`: until it is closed.
+    pub expire_rooms_after: Option<Duration>,
     /// The store that keeps an extra copy of every song.
     pub songs_store: Option<StoreUrl>,
     /// The schedule of the backups that the leader makes.

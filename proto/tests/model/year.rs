@@ -21,7 +21,7 @@ const HOSTS: usize = 7;
 const GUESTS_A_PARTY: usize = 4;
 const SONGS_A_GUEST: usize = 3;
 const SONG_SECS: u32 = 200;
-/// The defaults of `--expire-rooms-after` and `--forget-after`.
+/// A usual `--expire-rooms-after`, and the default of `--forget-after`.
 const ROOMS_KEPT: Flicks = Flicks::from_secs(90 * DAY);
 const SONGS_KEPT: Flicks = Flicks::from_secs(7 * DAY);
 

@@ -1,4 +1,5 @@
-//! The leader closes rooms that nobody has listened to or edited for a while.
+//! The leader closes rooms that nobody has listened to or edited for a while, if an operator
+//! has set that time.
 //!
 //! Presence is not in the log. So the leader marks a room as heard, at most once a day, and the
 //! next leader continues from that mark.
@@ -28,21 +29,23 @@ const BATCH_ROOMS: usize = 64;
 /// When rooms expire.
 #[derive(Clone, Copy, Debug)]
 pub struct Expiry {
-    after: Duration,
+    /// `None`: never. Rooms are marked all the same, because a time may be set later.
+    after: Option<Duration>,
     /// How often a room is marked as heard: daily, unless rooms expire within a few days.
     mark_every: Duration,
 }
 
 impl Expiry {
     /// Lets rooms expire that have been unused for `after`.
-    pub fn after(after: Duration) -> Self {
-        Self { after, mark_every: DAY.min(after / 4) }
+    pub fn after(after: Option<Duration>) -> Self {
+        Self { after, mark_every: after.map_or(DAY, |after| DAY.min(after / 4)) }
     }
 
     /// Returns the seconds until a room expires, once half of its time has passed.
     pub fn expires_in_secs(self, state: &Shard, code: &RoomCode, now: SharedTime) -> Option<u64> {
-        let idle = idle_for(state, code, now).filter(|idle| *idle >= self.after / 2)?;
-        Some(self.after.saturating_sub(idle).as_secs())
+        let after = self.after?;
+        let idle = idle_for(state, code, now).filter(|idle| *idle >= after / 2)?;
+        Some(after.saturating_sub(idle).as_secs())
     }
 
     /// Returns the operation that is due for a room, if any. `people` returns the number of people
@@ -62,7 +65,7 @@ impl Expiry {
         }
         let used = state.last_used(code)?.0;
         // Somebody may have listened after the last mark, until the next one was due.
-        let has_expired = idle >= self.after + self.mark_every;
+        let has_expired = idle >= self.after? + self.mark_every;
         has_expired.then(|| Op::ExpireRoom(ExpireRoom { room: code.to_string(), revision, used }))
     }
 }
@@ -103,4 +106,45 @@ impl Job for ExpireRooms {
 fn idle_for(state: &Shard, code: &RoomCode, now: SharedTime) -> Option<Duration> {
     let idle = state.aged(now).since(state.last_used(code)?);
     u64::try_from(idle.as_nanos()).ok().map(Duration::from_nanos)
+}
+
+#[cfg(test)]
+mod tests {
+    use jam_proto::command::{Command, RoomCommand};
+    use jam_proto::ids::SessionId;
+    use jam_proto::level::{FeatureLevel, needed};
+    use jam_proto::time::Flicks;
+    use jam_proto::wire::log::v1::{LogEntry, OpenSession, RaiseLevel};
+
+    use super::*;
+
+    fn with_room(room: RoomCode) -> Shard {
+        let session = SessionId([1; 16]);
+        let open =
+            OpenSession { session: session.to_wire(), user: "Ann".into(), ..Default::default() };
+        let command = Command::Create { name: "Kitchen".into() };
+        let create = RoomCommand { session, number: 1, room, command };
+        let raise = RaiseLevel { level: FeatureLevel::CURRENT.0 };
+
+        let mut state = Shard::default();
+        for op in [Op::RaiseLevel(raise), Op::OpenSession(open), Op::Command(create.to_wire())] {
+            state.apply(1, &LogEntry { level: needed(&op).0, op: Some(op), ..Default::default() });
+        }
+        state
+    }
+
+    #[test]
+    fn an_unused_room_expires_only_if_a_time_is_set() {
+        let code = RoomCode::from_random(1);
+        let state = with_room(code.clone());
+        let room = state.room(&code).expect("it was created");
+        let in_a_year = SharedTime(Flicks::from_secs(365 * 24 * 3600).0);
+        let due =
+            |after, people| Expiry::after(after).due(&state, room, in_a_year, || Some(people));
+
+        assert!(matches!(due(Some(90 * DAY), 0), Some(Op::ExpireRoom(_))));
+        assert!(due(None, 0).is_none());
+        assert!(matches!(due(None, 1), Some(Op::MarkHeard(_))));
+        assert_eq!(Expiry::after(None).expires_in_secs(&state, &code, in_a_year), None);
+    }
 }
