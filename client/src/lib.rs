@@ -63,6 +63,8 @@ const WORKER_THREADS: usize = 2;
 fn run_command(commit: Option<&'static str>) -> ExitCode {
     #[cfg(feature = "planted")]
     jam_proto::planted::Bug::plant_from_env();
+    // Cached songs, logs, recordings and temporary files all reveal what somebody hears.
+    jam_world::system::restrict_umask();
     let program = command_line::program(commit);
     command_line::complete_for_shell(&program);
 
@@ -86,6 +88,8 @@ fn run_command(commit: Option<&'static str>) -> ExitCode {
         Ok(log) => log,
         Err(failure) => return failed(output, &failure),
     };
+
+    options.make_folders_private();
 
     let endpoint = jam_trace::endpoint(options.otlp_endpoint.as_deref());
     let traces = |endpoint| jam_trace::start(endpoint, "jam", std::process::id().to_string());

@@ -43,7 +43,10 @@ impl Run for PodcastArgs {
         let open = || open_service(options, self.allow_host.clone(), needs).boxed_local();
 
         match verb {
-            PodcastVerb::Export => export::opml(options).await,
+            PodcastVerb::Export => {
+                options.output().keep_private();
+                export::opml(options).await
+            }
             PodcastVerb::Subscribe { url, latest } => {
                 let wanted = feeds::named_by(&url)?;
                 feeds::subscribe(&mut open().await?, wanted, latest.count).await

@@ -10,6 +10,7 @@ mod nodes;
 mod order;
 mod outputs;
 mod printed;
+mod private_files;
 mod refusals;
 mod rooms;
 mod sessions;

@@ -49,7 +49,10 @@ impl Run for MeArgs {
 
         match self.verb {
             MeVerb::Rename { name } => rename(options, name).await,
-            MeVerb::Export => export::run(options).await,
+            MeVerb::Export => {
+                options.output().keep_private();
+                export::run(options).await
+            }
             MeVerb::Delete { yes } => delete(options, yes).await,
         }
     }

@@ -99,9 +99,8 @@ async fn back_up(
             }
             (path.clone(), writer.finish(state)?)
         }
+
         (BackupPlace::Store(url, _), _) => {
-            // The store may be a folder, and a backup holds hashes of passwords.
-            system::restrict_umask();
             let store = BackupStore::open(url)?;
             let mut upload = store.begin(state, with_songs, Maker::Manual).await?;
             let sent = if with_songs {
@@ -123,8 +122,8 @@ async fn back_up(
     }
 
     let mut conclusion = format!("{} is written.", path.display());
-    if has_subscriptions(&contents) {
-        conclusion += "\nTo restore the podcast subscriptions, you also need the file `feed-keys` from a node's data folder. Save it once.";
+    if needs_feed_keys(&contents) {
+        conclusion += "\nTo restore podcast subscriptions and stations with passwords, you also need the file `feed-keys` from a node's data folder. Save it once, and again after you remove a machine.";
     }
     show(&contents, Some(&path), &conclusion, output);
     Ok(())
@@ -246,8 +245,8 @@ pub(super) fn show_restored(contents: &Contents, data: &Path, output: Output) {
     if contents.state.shard.people().machine_accounts().next().is_some() {
         steps += "\nThe accounts that came with other machines are locked, and are no operators, until those join again.";
     }
-    if has_subscriptions(contents) {
-        steps += "\nCopy the file `feed-keys` from an old node's data folder into this one, or people must subscribe to their podcasts again.";
+    if needs_feed_keys(contents) {
+        steps += "\nCopy the file `feed-keys` from an old node's data folder into this one, or people must subscribe to their podcasts again, and enter the addresses of stations with passwords.";
     }
     if system::is_root() {
         steps += &format!(
@@ -265,8 +264,8 @@ pub(super) fn show_restored(contents: &Contents, data: &Path, output: Output) {
     show(contents, None, &steps, output);
 }
 
-fn has_subscriptions(contents: &Contents) -> bool {
-    contents.state.shard.subscriptions().all().next().is_some()
+fn needs_feed_keys(contents: &Contents) -> bool {
+    contents.state.shard.address_keys().next().is_some()
 }
 
 fn show(contents: &Contents, backup: Option<&Path>, conclusion: &str, output: Output) {

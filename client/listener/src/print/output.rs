@@ -7,7 +7,7 @@ use std::sync::OnceLock;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use jam_cli::spoken;
-use jam_world::system::{AsStream, wait_until_writable};
+use jam_world::system::{AsStream, restrict_stdout, wait_until_writable};
 use serde_json::{Value, json};
 
 use crate::error::Failure;
@@ -25,6 +25,15 @@ pub struct Output {
 }
 
 impl Output {
+    /// For results that hold private data: if they go to a new file, only this user may read it.
+    pub fn keep_private(self) {
+        if Simulated::current().is_none()
+            && let Err(error) = restrict_stdout()
+        {
+            self.warn(&format!("! other users may be able to read the output's file: {error}"));
+        }
+    }
+
     /// Prints JSON if `json` is set, and text otherwise.
     pub fn new(json: bool) -> Self {
         Self { json, quiet: false, silent: false }

@@ -85,6 +85,21 @@ pub fn restrict_folder(_path: &Path) -> io::Result<()> {
     Ok(())
 }
 
+/// Nothing counts as exposed: see [`restrict_folder`].
+pub fn is_exposed(_path: &Path) -> bool {
+    false
+}
+
+/// Keeps the ACLs, as [`restrict_folder`] does.
+pub fn restrict_tree(_path: &Path) -> io::Result<()> {
+    Ok(())
+}
+
+/// A redirected output keeps the ACL that it inherits from its folder.
+pub fn restrict_stdout() -> io::Result<()> {
+    Ok(())
+}
+
 /// Windows has no numeric user ids.
 pub fn other_owner(_path: &Path) -> io::Result<Option<u32>> {
     Ok(None)
