@@ -25,7 +25,7 @@ async function start() {
 
 async function resumeAndStart() {
   nodes.earlyResume = Reflect.get(globalThis, 'jamEarlyResume') ?? null;
-  if (recall('downloads')) return (await lazy.offline()).startWithDownloads(start);
+  if (recall('downloads') || recall('download-owners')) return (await lazy.offline()).startWithDownloads(start);
 
   const renewed = nodes.renew();
   prefetchRoute();

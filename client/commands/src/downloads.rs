@@ -110,7 +110,7 @@ pub async fn check_in(typed: &Options) {
 }
 
 /// Connects to a node and prints nothing. Connecting renews the lease and reports the plays, or
-/// removes the downloads after a logout.
+/// learns that the login has ended.
 async fn try_contact(options: &Options) {
     let options = Options { quiet: true, ..options.clone() };
     if let Err(failure) = Box::pin(options.find()).await {
@@ -142,7 +142,8 @@ fn show(options: &Options) -> Result<(), Failure> {
     show_conflicts(options, &lists, &Positions::read(&store)?);
 
     let lease = match ledger.expires_unix() {
-        None => "they never lock".to_owned(),
+        _ if ledger.is_logged_out => "locked until you log in again".to_owned(),
+        None => "they play without contact".to_owned(),
         Some(_) if ledger.is_locked() => "locked until this device reaches its cluster".to_owned(),
         Some(expires) => format!("without contact they play until {}", day(expires)),
     };
@@ -212,7 +213,7 @@ async fn lease(options: &Options, set_secs: Option<u32>) -> Result<(), Failure> 
         _ => humantime::format_duration(Duration::from_secs(secs.into())).to_string(),
     };
     let words = match secs {
-        0 => "The lease is off: downloads never lock.".to_owned(),
+        0 => "There is no lease: downloads play without contact.".to_owned(),
         _ => format!("Downloads play for {time} after a device's last contact."),
     };
 

@@ -9,6 +9,9 @@
 //! | `ledger` | The lease and the plays |
 //! | `positions` | Where the user stopped in each episode |
 //! | `songs/NAME.audio`, `songs/NAME.info` | A song, or its beginning, and what is known of it |
+//!
+//! When somebody else's login takes its place, the folder waits for its owner as
+//! `downloads/locked/PERSON.DEVICE`.
 
 pub mod fetch;
 pub mod ledger;

@@ -150,7 +150,7 @@ impl OfflinePlayer {
     /// times a second.
     pub fn step(&mut self, volume: Volume) -> Result<Vec<Failure>, Failure> {
         if !Store::exists(self.downloaded.store.folder()) {
-            let why = "this device was logged out, and its downloads were removed; run `jam login`";
+            let why = "this login has ended, and its downloads were removed or went to the next one; `jam downloads` lists what is here";
             return Err(Failure::refused(ErrorCode::LoggedOut, why));
         }
 

@@ -1,7 +1,7 @@
 // Records one song's playback on this device: the play for the history, and an episode's position.
 
-import { recall } from '../kept.js';
 import { randomHex } from '../net/random.js';
+import { openOwner } from '../offline/owners.js';
 import { notePlay } from '../offline/plays.js';
 import { noteMove, notePosition, resumeMs, sendPlaying } from '../offline/positions.js';
 import { events, nodes, offline, rpc, userName } from '../state/app.js';
@@ -129,7 +129,7 @@ export class Hearing {
 
   /** The play as a batch to send now. Null if nothing was heard, or if the ledger of the downloads will send it. */
   #takeBatch() {
-    if (recall('downloads') || this.#heardMs < 1) return null;
+    if (openOwner() || this.#heardMs < 1) return null;
     const plays = [this.#play];
     batches.number += 1;
     this.#heardMs = 0;
@@ -141,7 +141,7 @@ export class Hearing {
    * @param {boolean} isOpen Whether the play may still grow.
    */
   async #storePlay(isOpen) {
-    if (!recall('downloads') || this.#heardMs < 1) return;
+    if (!openOwner() || this.#heardMs < 1) return;
     await attempt(() => notePlay(this.#serial, this.#play, isOpen));
     if (!isOpen) events.dispatchEvent(new Event('download-played'));
   }

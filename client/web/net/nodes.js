@@ -56,6 +56,9 @@ export class Nodes {
   person = null;
   /** Called when a node refuses a request that only an operator may make. */
   onNeedsOperator = () => {};
+  /** Called with each new token, which may be another person's. */
+  onLogin = () => {};
+  /** The browser has the login of a guest whose stay has ended. A valid link brings that guest back. */
   isLapsed = false;
   needsLogin = true;
   /** Nodes refuse the token, and no new one has come. */
@@ -140,6 +143,7 @@ export class Nodes {
     [this.token, this.person, this.isExpired] = [login.access_token, login.person, false];
     this.#renewal = login.renewal ?? '';
     this.#renewIn(Math.max(1_000, login.lifetime_secs * 500));
+    this.onLogin();
   }
 
   /** @param {number} ms */
@@ -224,7 +228,9 @@ export class Nodes {
     this.earlyResume = null;
     try {
       const { login, needs_login: needsLogin, lapsed } = (early && (await early)) ?? (await this.post('/web/session', request, origin));
-      [this.needsLogin, this.isLapsed] = [needsLogin, !!lapsed];
+      this.needsLogin = needsLogin;
+      this.isLapsed = !!lapsed;
+      if (lapsed) [this.token, this.person, this.#renewal] = ['', null, ''];
       if (login && request.action !== 'renew') this.#extendedMs = Date.now();
       if (login) this.adopt(login);
       else this.#renewIn(RENEW_RETRY_MS);

@@ -10,19 +10,19 @@ import { h } from '../ui/dom.js';
 import { ask, select } from '../ui/forms.js';
 import { t, tIn } from '../ui/language.js';
 import { retryForever, stayOfflineUntil, watchConnection } from './connection.js';
-import { add, exclusively, progress, update } from './downloads.js';
+import { add, progress, update } from './downloads.js';
+import { followLogin, noteLoginEnd, removeDownloads, removeUnwanted } from './logins.js';
+import { addOwner, NOBODY, noteLogin, openOwner, owners } from './owners.js';
 import { sendPlays } from './plays.js';
-import { exchangePositions, forgetPositions } from './positions.js';
-import { removeShell, saveShell } from './shell-copy.js';
-import { load, stored, transact } from './store.js';
+import { exchangePositions } from './positions.js';
+import { saveShell } from './shell-copy.js';
+import { load, stored } from './store.js';
 import { downloadsView } from './view.js';
 
 export { downloadsView };
 
 const START_TIMEOUT_MS = 2_000;
 const CHECK_IN_MS = 60_000;
-/** The owner of downloads that were made without a login. */
-const NOBODY = 'nobody';
 const QUALITIES = {
   0: tIn('quality', 'Original'),
   24: t('Low (24 kbit/s)'),
@@ -32,6 +32,15 @@ const QUALITIES = {
 };
 
 let timer = 0;
+
+nodes.onLogin = async () => {
+  const previous = openOwner();
+  await followLogin();
+  if (!openOwner() || openOwner() === previous) return;
+
+  watchConnection();
+  await startCheckIns();
+};
 
 /** @param {number} ms */
 const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
@@ -44,6 +53,23 @@ export async function startWithDownloads(startApp) {
   const view = currentPath() === '/downloads' && new URLSearchParams(location.search).get('view');
   if (view) history.replaceState(null, '', `${location.origin}${BASE}/${view}`);
 
+  if (openOwner()) {
+    await startUnlocked(startApp);
+  } else {
+    await nodes.renew();
+    await startApp();
+  }
+  await startCheckIns();
+
+  if (!openOwner()) return;
+  const { connection } = /** @type {{connection?: {type?: string, saveData?: boolean}}} */ (navigator);
+  if (connection?.type !== 'cellular' && !connection?.saveData) update();
+  // If this fails, the earlier copy stays, and the next start tries again.
+  saveShell().catch(() => {});
+}
+
+/** @param {() => Promise<void>} startApp */
+async function startUnlocked(startApp) {
   const connected = retryForever(() => nodes.renew());
   // The Downloads view reports a store that does not open.
   await load().catch(() => {});
@@ -51,15 +77,10 @@ export async function startWithDownloads(startApp) {
 
   const timeout = sleep(navigator.onLine ? START_TIMEOUT_MS : 0);
   const isConnected = await Promise.race([connected, timeout]);
-  if (isConnected) await startApp();
-  else await startOffline(startApp, connected);
-  await startCheckIns();
+  if (!isConnected) return startOffline(startApp, connected);
 
-  if (!recall('downloads')) return;
-  const { connection } = /** @type {{connection?: {type?: string, saveData?: boolean}}} */ (navigator);
-  if (connection?.type !== 'cellular' && !connection?.saveData) update();
-  // If this fails, the earlier copy stays, and the next start tries again.
-  saveShell().catch(() => {});
+  await followLogin();
+  await startApp();
 }
 
 /**
@@ -67,12 +88,13 @@ export async function startWithDownloads(startApp) {
  * @param {Promise<unknown>} connected
  */
 async function startOffline(startApp, connected) {
-  const id = recall('downloads');
+  const id = openOwner();
   if (id === NOBODY) nodes.needsLogin = false;
   else nodes.person = { id, name: recall('downloads-name') || t('You') };
 
   const renewed = connected.then(() => {
     if (!nodes.token) nodes.person = null;
+    return followLogin();
   });
   const backOnline = stayOfflineUntil(renewed, true);
 
@@ -87,22 +109,27 @@ function startCheckIns() {
   return checkIn();
 }
 
-/** Reports plays and positions and resumes an update, or removes the downloads if their login has ended. */
+/** Reports plays and positions and resumes an update, and learns whether a login has ended. */
 async function checkIn() {
-  const owner = recall('downloads');
-  // A guest's lapsed login becomes valid again if the server's date was wrong.
-  if (!owner || nodes.isLapsed || offline.isOn) return;
-  if (owner !== NOBODY && owner !== nodes.person?.id) return forgetDownloads();
+  if (offline.isOn) return;
+  await followLogin();
+  if (openOwner()) await report();
+  await removeUnwanted();
+}
 
-  keep('downloads-name', nodes.person?.name ?? '');
+async function report() {
+  const { token } = nodes;
   try {
     await rpc('Offline/Lease');
+    noteLogin(token);
     await sendPlays();
     await exchangePositions(stored.lists);
     if (progress.isInterrupted) update();
   } catch (failure) {
     // After any other failure, the next check-in tries again.
-    if (/** @type {{code?: string}} */ (failure).code === 'logged_out') await forgetDownloads();
+    if (/** @type {{code?: string}} */ (failure).code !== 'logged_out') return;
+    noteLoginEnd(token);
+    await followLogin();
   }
 }
 
@@ -119,7 +146,9 @@ export function askToDownload({ id, title }) {
       await checkIn();
       await saveShell();
       keep('download-quality', kbps);
-      keep('downloads', nodes.person?.id ?? NOBODY);
+      await addOwner(nodes.person?.id ?? NOBODY);
+      await followLogin();
+      if (!openOwner()) throw new Error(t('You have been logged out. Open your link again, or log in.'));
       // Without this, a browser that is short of space may delete them.
       navigator.storage?.persist();
       await add(id, Number(kbps));
@@ -138,19 +167,7 @@ export function askToDownload({ id, title }) {
 export async function endWithDownloads(end) {
   await local.stop();
   await checkIn();
+  const owner = [nodes.person?.id, NOBODY].find((id) => id && owners()[id]);
   await end();
-  await forgetDownloads();
-}
-
-async function forgetDownloads() {
-  await local.stop();
-  await exclusively(() =>
-    transact((tables) => {
-      for (const table of Object.values(tables)) table.clear();
-    }),
-  );
-  forgetPositions();
-  await removeShell();
-  keep('downloads', '');
-  keep('downloads-name', '');
+  if (owner) await removeDownloads(owner);
 }

@@ -2,9 +2,9 @@
 
 import { BASE } from '../net/base.js';
 import { nodes } from '../state/app.js';
+import { openOwner, storageOf } from './owners.js';
 import { stored } from './store.js';
 
-const CACHE = `jam${BASE} covers`;
 const TIMEOUT_MS = 15_000;
 const COVER_SIZE = 600;
 
@@ -17,7 +17,7 @@ function neededKeys() {
 }
 
 /** @param {string} request A cover's name and query. */
-export const savedCover = (request) => caches.match(keyOf(request.split('?')[0]), { cacheName: CACHE });
+export const savedCover = (request) => caches.match(keyOf(request.split('?')[0]), { cacheName: storageOf().covers });
 
 /**
  * Ignores a failed fetch, since a song plays without its cover and the next update tries again.
@@ -33,18 +33,21 @@ export async function saveCover(cover) {
     .catch(() => null);
   if (!picture) return;
 
-  const cache = await caches.open(CACHE);
+  const cache = await caches.open(storageOf().covers);
   await cache.put(keyOf(name), new Response(picture));
 }
 
 export async function pruneCovers() {
+  // Locked downloads keep their covers.
+  if (!openOwner()) return;
+
   const keys = neededKeys();
   if (keys.size === 0) {
-    await caches.delete(CACHE);
+    await caches.delete(storageOf().covers);
     return;
   }
 
-  const cache = await caches.open(CACHE);
+  const cache = await caches.open(storageOf().covers);
   for (const { url } of await cache.keys()) {
     if (!keys.has(url)) await cache.delete(url);
   }

@@ -4,28 +4,29 @@ import { keep, recall } from '../kept.js';
 import { rpc } from '../state/app.js';
 import { setPosition } from '../state/bookmarks.js';
 import { readList } from './lists.js';
+import { openOwner, storageOf } from './owners.js';
 import { conflictOf, msOf, rivalIn, yieldsTo } from './position.js';
 
 /** @import {Row} from '../types.js' */
 /** @import {Position} from './position.js' */
 /** @typedef {{position_ms: number, finished: boolean}} Progress */
 
-/** They are not in the database, because a page that closes cannot wait for a transaction. */
-const KEY = 'download-positions';
 /** An episode that was left this close to its end is finished. */
 const END_MS = 2_000;
 
 /**
- * By the episode's id. Music has none.
+ * By the episode's id. Music has none. They are not in the database, because a page that closes cannot wait for a
+ * transaction.
  * @returns {Record<string, Position | undefined>}
  */
-const read = () => JSON.parse(recall(KEY) || '{}');
+const read = () => JSON.parse((openOwner() && recall(storageOf().positions)) || '{}');
 
 /** @param {(all: ReturnType<typeof read>) => void} change */
 function edit(change) {
+  if (!openOwner()) return;
   const all = read();
   change(all);
-  keep(KEY, JSON.stringify(all));
+  keep(storageOf().positions, JSON.stringify(all));
 }
 
 /** @param {Position | undefined} position */
@@ -174,5 +175,3 @@ async function report(id) {
   await setPosition(id, { position_ms: hereMs });
   notePosition(id, { knownMs: hereMs });
 }
-
-export const forgetPositions = () => keep(KEY, '');

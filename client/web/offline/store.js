@@ -1,8 +1,8 @@
 // Stores downloads in IndexedDB. A song is stored in parts, so that an interrupted transfer keeps what has arrived.
 
-import { BASE } from '../net/base.js';
 import { changed } from '../state/app.js';
 import { locale } from '../ui/language.js';
+import { openOwner, storageOf } from './owners.js';
 
 /**
  * The file `previous` plays until `file` is complete.
@@ -57,7 +57,7 @@ export const result = (request) =>
  */
 export async function transact(work) {
   // Safari closes the connections of a page in the background, so none is kept.
-  const opening = indexedDB.open(`jam${BASE}`, 1);
+  const opening = indexedDB.open(storageOf().database, 1);
   opening.onupgradeneeded = () => {
     for (const [name, keyPath] of Object.entries(TABLES)) opening.result.createObjectStore(name, { keyPath });
   };
@@ -75,11 +75,15 @@ export async function transact(work) {
   return outcome;
 }
 
+/** Reads the downloads that are open. While all are locked, there are none. */
 export async function load() {
+  const owner = openOwner();
   /** @type {[List[], FileInfo[]]} */
-  const [lists, files] = await transact((tables) =>
-    Promise.all([result(tables.lists.getAll()), result(tables.files.getAll())]),
-  );
+  const [lists, files] = owner
+    ? await transact((tables) => Promise.all([result(tables.lists.getAll()), result(tables.files.getAll())]))
+    : [[], []];
+  // The change of the owner has started a load of its own.
+  if (owner !== openOwner()) return;
 
   stored.lists = lists.sort((a, b) => a.title.localeCompare(b.title, locale));
   songs.clear();
@@ -158,5 +162,6 @@ export async function prune() {
   await load();
   const listed = stored.lists.flatMap((list) => list.songs);
   const needed = new Set(listed.flatMap((song) => [song.file, playable(song)?.name]));
-  await removeFiles([...stored.files.keys()].filter((name) => !needed.has(name)));
+  const unneeded = [...stored.files.keys()].filter((name) => !needed.has(name));
+  if (unneeded.length > 0) await removeFiles(unneeded);
 }

@@ -82,6 +82,8 @@ export const PROBLEMS = {
   fetch_failed: ({ host }) => t("Can't fetch from {{host}}.", { host }),
   http_status: ({ host, status }) =>
     t('{{host}} answered with HTTP status {{status}}; check the address, or try again later.', { host, status }),
+  station_key_lost: () =>
+    t('The server has lost the key to this station’s address, as after a restore. Enter the address again.'),
   station_silent: () => t('The station does not answer.'),
   station_no_sound: () => t('The station sends no sound.'),
   station_timed_out: () => t('The station sent no sound for a minute.'),
@@ -106,6 +108,7 @@ export const PROBLEMS = {
   service_down: () => t('The service is unavailable.'),
   token_refused: () => t('The service has refused the token.'),
   token_lost: () => t("The token can no longer be used, because this server's keys have changed."),
+  token_revoked: () => t('A new password or a logout everywhere has ended this connection.'),
   token_not_restored: () => t('This server was restored from a backup, which has no tokens.'),
   service_address: ({ limit }) =>
     t("Give the address without a user name, a password or a '?', and in {{limit}} bytes at most.", { limit }),

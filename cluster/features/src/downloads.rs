@@ -8,7 +8,7 @@ use jam_proto::answer::Count;
 use jam_proto::author::Author;
 use jam_proto::command::Rejection;
 use jam_proto::error_code::ErrorCode;
-use jam_proto::ids::{TrackId, check_text};
+use jam_proto::ids::{DeviceId, PersonId, TrackId, check_text};
 use jam_proto::library::{Group, GroupKind, Item, ItemState, Selection, Viewer};
 use jam_proto::people::Denial;
 use jam_proto::phrase::titles::liked_songs;
@@ -93,6 +93,29 @@ impl Offline for OfflineService {
         expect_member(&who)?;
         Ok(Response::new(wire::LeaseReply { lease_secs }))
     }
+
+    async fn login_end(
+        &self,
+        request: Request<wire::LoginEndRequest>,
+    ) -> Reply<wire::LoginEndReply> {
+        let asked = request.into_inner();
+        let person = PersonId(parse_id(&asked.person)?);
+        let device = match asked.device.as_str() {
+            "" => None,
+            text => Some(DeviceId(parse_id(text)?)),
+        };
+
+        let state = self.changes.read().await;
+        Ok(Response::new(wire::LoginEndReply {
+            device_logged_out: device.is_some_and(|device| state.was_logged_out(device)),
+            account_deleted: state.was_deleted(person),
+        }))
+    }
+}
+
+fn parse_id(text: &str) -> Result<[u8; 16], ApiError> {
+    hex::FromHex::from_hex(text)
+        .map_err(|_| ApiError::bad_request("give the person and the device as 32 hex digits each"))
 }
 
 /// Records the plays that an app reports. Each counts once for a person and a song within the

@@ -74,7 +74,10 @@ fn methods() -> Vec<String> {
 async fn an_unauthenticated_client_can_only_request_admission() {
     let site = Site::start(1, &[]).await;
     for method in methods().iter().filter(|method| !method.starts_with("Auth/")) {
-        let is_open = matches!(method.as_str(), "DeviceLogin/Poll" | "Rediscovery/ProveAddresses");
+        let is_open = matches!(
+            method.as_str(),
+            "DeviceLogin/Poll" | "Offline/LoginEnd" | "Rediscovery/ProveAddresses"
+        );
         let refusal = if is_open { "invalid" } else { "unauthenticated" };
         assert_eq!(call(&site, "a guess", method).await, refusal, "{method}");
     }

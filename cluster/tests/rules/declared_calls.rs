@@ -28,7 +28,9 @@ async fn each_declared_json_call_is_served_and_needs_a_login() {
         let (status, body) = post(&site, call.path, &site.operator, "no JSON").await;
         // The calls for operators that are written by hand read no body.
         assert!(status == 200 || body.contains("not a message"), "{}: {body}", call.path);
-        assert_eq!(post(&site, call.path, "", "{}").await.0, 401, "{}", call.path);
+        // It answers devices whose login has ended, but not a request without ids.
+        let refusal = if call.path == "/web/api/Offline/LoginEnd" { 400 } else { 401 };
+        assert_eq!(post(&site, call.path, "", "{}").await.0, refusal, "{}", call.path);
     }
 }
 

@@ -1,4 +1,6 @@
-//! What `jam download` keeps when the library changes.
+//! What `jam download` keeps when the library changes, and when a login ends.
+
+mod logins;
 
 use std::fs;
 use std::path::PathBuf;

@@ -8,7 +8,6 @@ use super::{BatchId, History, Play, Plays};
 use crate::author::Author;
 use crate::ids::RoomCode;
 
-const DEFAULT_LEASE_SECS: u32 = 30 * 24 * 3600;
 /// The senders whose last batch number is stored for a person. The one that reported longest ago is
 /// dropped first.
 const SENDERS_MAX: usize = 64;
@@ -19,9 +18,10 @@ const COMPARED_MAX: usize = 10_000;
 const REPEAT_SLACK_SECS: u32 = 2;
 
 impl Plays {
-    /// How long downloads play without contact to the cluster. 0 means that there is no limit.
+    /// How long downloads play without contact to the cluster. 0 means that there is no limit,
+    /// as it is until an operator sets one.
     pub fn lease_secs(&self) -> u32 {
-        self.lease_secs.unwrap_or(DEFAULT_LEASE_SECS)
+        self.lease_secs.unwrap_or(0)
     }
 
     pub(crate) fn set_lease(&mut self, secs: u32) {

@@ -153,6 +153,19 @@ impl Scrobbling {
         self.edit(person, Vec::clear);
     }
 
+    /// Drops a person's tokens, since an intruder may have connected a service. Their plays wait
+    /// until they connect it again.
+    pub(crate) fn revoke_tokens(&mut self, person: PersonId) {
+        let why = phrase!(token_revoked, "a new password or a logout everywhere has ended it");
+        self.edit(person, |own| {
+            for Scrobbler { stored, .. } in own {
+                stored.token = None;
+                stored.problem.clone_from(&why.english);
+                stored.problem_phrase = why.phrase.to_stored();
+            }
+        });
+    }
+
     pub(crate) fn set_lastfm_key(&mut self, key: &LastFmKey) {
         self.lastfm_key = key.secret.is_some().then(|| Arc::new(key.clone()));
     }

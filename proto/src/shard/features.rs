@@ -24,6 +24,7 @@ pub(super) mod evenings;
 pub(super) mod export;
 pub(super) mod guest_access;
 pub(super) mod live;
+pub(super) mod logouts;
 pub(super) mod loudness;
 pub(super) mod lyrics;
 pub(super) mod lyrics_lookup;
@@ -50,6 +51,7 @@ use self::evenings::Evenings;
 use self::export::Field;
 use self::guest_access::GuestAccess;
 use self::live::LiveRooms;
+use self::logouts::Logouts;
 use self::lyrics_lookup::LyricsLookup;
 use self::orders::RoomOrders;
 use self::schedules::Schedules;
@@ -78,6 +80,7 @@ use crate::wire::v1::Track;
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Features {
     pub live: LiveRooms,
+    pub logouts: Logouts,
     pub lyrics_lookup: LyricsLookup,
     pub orders: RoomOrders,
     pub evenings: Evenings,

@@ -23,6 +23,7 @@ macro_rules! all_features {
             $($borrow)+ $shard.core.library.rooms,
             $($borrow)+ $shard.features.orders,
             $($borrow)+ $shard.features.live,
+            $($borrow)+ $shard.features.logouts,
             $($borrow)+ $shard.features.lyrics_lookup,
             $($borrow)+ $shard.features.evenings,
             $($borrow)+ $shard.features.wishes,

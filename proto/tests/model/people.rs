@@ -3,6 +3,7 @@
 mod guests;
 mod identities;
 mod library;
+mod logouts;
 mod members;
 mod namesakes;
 mod operators;
@@ -11,6 +12,7 @@ mod plays;
 mod scrobbling;
 mod speakers;
 mod stations;
+mod stays;
 mod steps;
 mod subscriptions;
 

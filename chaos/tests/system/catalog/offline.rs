@@ -344,7 +344,7 @@ fn an_expired_lease_locks_and_a_logout_removes() -> Result<()> {
     let claim = wait_until("a claim", || Ok(fs::read_to_string(site.path("node1/claim")).ok()))?;
     site.jam("desk", &format!("register ann --invite {claim}"))?;
     site.jam("ann", "login ann --device laptop")?;
-    assert_eq!(summary(&site, "downloads lease")?["lease_secs"], 30 * 24 * 3600);
+    assert_eq!(summary(&site, "downloads lease")?["lease_secs"], 0);
     assert_eq!(site.refusal("stranger", "downloads lease off")?, "forbidden");
     site.jam("desk", "downloads lease 1s")?;
     for machine in ["ann", "desk"] {
@@ -366,7 +366,7 @@ fn an_expired_lease_locks_and_a_logout_removes() -> Result<()> {
     site.jam("desk", "logout --everywhere")?;
     assert!(folders[0].exists() && !folders[1].exists());
     assert_eq!(site.refusal("ann", "rooms")?, "logged_out");
-    assert!(!folders[0].exists());
+    assert_eq!(summary(&site, "downloads")?["locked"], true, "only the desk has logged out itself");
     Ok(())
 }
 

@@ -40,7 +40,7 @@ pub(crate) async fn listen(
     if lists.songs().next().is_none() {
         return Err(no_downloads());
     }
-    require_valid_lease(options, &store).await?;
+    require_unlocked(options, &store).await?;
 
     let downloaded = Downloaded::new(store, &lists);
     let mut chosen = choose(&lists, word);
@@ -77,9 +77,9 @@ async fn unlock(options: &Options) -> Result<u32, Failure> {
     super::renew(&options, &mut cluster, None).await
 }
 
-/// Fails if the lease has expired and can't be renewed. It is checked only at the start, so a lease
-/// that expires later does not stop the music.
-async fn require_valid_lease(options: &Options, store: &Store) -> Result<(), Failure> {
+/// Fails if the login has ended, or if the lease has expired and can't be renewed. It is checked
+/// only at the start, so a later lock does not stop the music.
+async fn require_unlocked(options: &Options, store: &Store) -> Result<(), Failure> {
     if Ledger::read(store)?.is_locked()
         && let Err(failure) = unlock(options).await
     {
@@ -92,6 +92,11 @@ async fn require_valid_lease(options: &Options, store: &Store) -> Result<(), Fai
     }
 
     let ledger = Ledger::read(store)?;
+    if ledger.is_logged_out {
+        let why = "your downloads are locked, since this device's login has ended; nothing was deleted, so run `jam login`";
+        return Err(Failure::refused(ErrorCode::LoggedOut, why));
+    }
+
     let Some(expired) = ledger.expires_unix() else { return Ok(()) };
     if !ledger.is_locked() {
         return Ok(());

@@ -10,11 +10,11 @@ use super::account::{end_login, forget_login, require_login};
 use super::calls::change;
 use crate::common::run::{Context, Run};
 
-/// Log out on this device; a guest's identity is deleted
+/// Log out on this device, and remove its downloads; a guest's identity is deleted
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:\n  jam logout\n  jam logout --everywhere")]
 pub struct LogoutArgs {
-    /// Log out on all your devices
+    /// Log out on all your devices; the others only lock their downloads
     #[arg(long)]
     pub everywhere: bool,
 }

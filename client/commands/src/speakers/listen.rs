@@ -3,6 +3,7 @@
 use clap::Args;
 use jam_listener::error::Failure;
 use jam_listener::listener::speaker::Start;
+use jam_listener::offline::ledger::Ledger;
 use jam_listener::options::Options;
 use jam_listener::options::player_args::ChannelArg;
 use jam_listener::options::value_sources::ValueSources;
@@ -89,7 +90,9 @@ async fn listen(
 /// Adds to a failure to connect that the user's downloads play without a node, if there are any.
 fn mention_downloads(options: &Options, failure: Failure) -> Failure {
     match (&failure, options.downloads()) {
-        (Failure::Unreachable { .. } | Failure::Refused { .. }, Ok(Some(_))) => {
+        (Failure::Unreachable { .. } | Failure::Refused { .. }, Ok(Some(store)))
+            if Ledger::read(&store).is_ok_and(|ledger| !ledger.is_locked()) =>
+        {
             let message = format!("{failure}; `jam listen --offline` plays your downloads");
             Failure::refused(failure.code(), message)
         }

@@ -30,7 +30,7 @@ pub enum Reason {
 }
 
 /// What nodes of release 38bf09b4c send for [`Reason::OtherCluster`], without a phrase. Taking it
-/// for a logout would delete the downloads during a rolling upgrade.
+/// for a logout would stop the music during a rolling upgrade.
 const OTHER_CLUSTER_WITHOUT_PHRASE: &str = "this device is logged out here, because its login is from another cluster; run `jam login`, or `jam logout` to go on without a login";
 
 impl Reason {

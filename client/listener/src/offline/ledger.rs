@@ -39,6 +39,9 @@ pub struct Ledger {
     /// When the lease was last renewed, by this machine's clock.
     pub(crate) renewed_unix: i64,
     lease_secs: u32,
+    /// Whether the login has ended, which locks the downloads until their owner has another.
+    #[serde(default)]
+    pub is_logged_out: bool,
     /// The last batch. Its plays are dropped once it is confirmed.
     batch: PlayBatch,
     waiting: Vec<Heard>,
@@ -69,7 +72,17 @@ impl Ledger {
     }
 
     pub fn is_locked(&self) -> bool {
-        self.expires_unix().is_some_and(|expires| now_unix() > expires)
+        self.is_logged_out || self.expires_unix().is_some_and(|expires| now_unix() > expires)
+    }
+
+    /// Locks the downloads, because their login has ended.
+    pub(crate) fn log_out(store: &Store) -> Result<(), Failure> {
+        Self::edit(store, |ledger| ledger.is_logged_out = true).map(drop)
+    }
+
+    /// Undoes [`Self::log_out`]. The lease stays as it is.
+    pub(crate) fn log_in(store: &Store) -> Result<(), Failure> {
+        Self::edit(store, |ledger| ledger.is_logged_out = false).map(drop)
     }
 
     pub fn unsent_plays(&self) -> usize {
@@ -115,6 +128,7 @@ impl Ledger {
             ledger.servers = contact.servers.clone();
             ledger.renewed_unix = now_unix();
             ledger.lease_secs = lease_secs;
+            ledger.is_logged_out = false;
             ledger.close_batch(store);
         })
     }
@@ -131,7 +145,8 @@ impl Ledger {
         })?;
 
         // It numbers its later batches as another sender.
-        to.write(FILE, &Self { batch: PlayBatch::default(), waiting: Vec::new(), ..ledger })
+        let batch = PlayBatch::default();
+        to.write(FILE, &Self { batch, waiting: Vec::new(), is_logged_out: false, ..ledger })
     }
 
     /// Whether a renewal would change too little to be saved.
@@ -139,7 +154,8 @@ impl Ledger {
         let recent_secs = 0..i64::from(lease_secs / RENEWALS_PER_LEASE);
         let is_recent = lease_secs == 0 || recent_secs.contains(&(now_unix - self.renewed_unix));
         let was_saved = !self.batch.sender.is_empty();
-        was_saved && is_recent && self.lease_secs == lease_secs && self.unsent_plays() == 0
+        let is_unchanged = self.lease_secs == lease_secs && !self.is_logged_out;
+        was_saved && is_recent && is_unchanged && self.unsent_plays() == 0
     }
 
     /// Reads, changes and writes the ledger under its lock.

@@ -1,21 +1,21 @@
 //! Which downloads belong to a command's user, and what contact with their cluster does to them.
 
+mod login_change;
+
 use std::fs;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use jam_proto::error_code::ErrorCode;
 use jam_proto::node_id;
-use jam_proto::people::secrets::RefreshToken;
 use tokio::time::timeout;
 
 use super::Options;
 use crate::error::Failure;
-use crate::error::call_error::Reason;
 use crate::net::connection::ClusterConnection;
 use crate::offline::ledger::{Contact, Ledger};
-use crate::offline::sharing::share;
 use crate::offline::store::Store;
+
+pub use login_change::Owner;
 
 const FOLDER: &str = "downloads";
 /// The longest time that a check-in may delay a command. The rest waits for the next contact.
@@ -82,76 +82,15 @@ impl Options {
         // After a timeout, the next command that reaches the cluster tries again.
         if let Ok(Err(failure)) = timeout(CHECK_IN_TIMEOUT, contact.check_in(&store)).await {
             tracing::warn!(%failure, "could not renew the lease or report offline plays");
-            self.notice_logout(&failure);
-        }
-    }
-
-    /// Removes the login's downloads if a failure says that the login has ended. Another cluster at
-    /// its address can't say that, and may be a restore that lacks these songs.
-    pub(super) fn notice_logout(&self, failure: &Failure) {
-        if failure.code() == ErrorCode::LoggedOut
-            && failure.reason() != Some(Reason::OtherCluster)
-            && let Err(failure) = self.remove_downloads()
-        {
-            self.output().remark(&format!("! {failure}"));
-        }
-    }
-
-    /// Removes the login's downloads, if it has any.
-    pub fn remove_downloads(&self) -> Result<(), Failure> {
-        if let Some(folder) = self.downloads_of_login().filter(|folder| folder.exists()) {
-            Store::remove(&folder)?;
-            self.output().remark("removed this login's downloads from this device");
-        }
-        Ok(())
-    }
-
-    /// Gives a new login the downloads of the same person's login that it replaces. Otherwise it
-    /// shares those of their login at another address. The cluster may have left that address, but
-    /// the new one may as well be a trial of a restore, so they also stay where they are.
-    pub fn pass_downloads_to(&self, person: &[u8], token: &RefreshToken) {
-        if let Some(saved) = self.login.as_ref().map(|login| login.saved())
-            && saved.person == person
-        {
-            self.move_downloads(&RefreshToken(saved.refresh).device().0, token);
-        }
-
-        let Ok(all) = self.state_dir().map(|folder| folder.join(FOLDER)) else { return };
-        let folder_of = |refresh| all.join(hex::encode(RefreshToken(refresh).device().0));
-        let logins = self.logins_of(person);
-        // The author of a guest's link chose the server, which can name any person.
-        let is_guest = logins.iter().any(|saved| saved.reach.as_guest);
-        if is_guest || Store::exists(&folder_of(token.0)) {
-            return;
-        }
-        let Some(other) = logins.iter().find(|saved| Store::exists(&folder_of(saved.refresh)))
-        else {
-            return;
-        };
-
-        let scheme = if other.reach.tls { "https://" } else { "" };
-        let server = other.reach.servers.first().map_or("", String::as_str);
-        self.output().remark(&match share(&folder_of(other.refresh), &folder_of(token.0)) {
-            Ok(()) => format!(
-                "your downloads from {server} are here too; if the cluster has left that address, run `jam logout --servers {scheme}{server}`"
-            ),
-            Err(failure) => format!("! your downloads stay with the login at {server}: {failure}"),
-        });
-    }
-
-    /// Gives the downloads of an earlier login's device to a new login.
-    pub fn move_downloads(&self, device: &[u8], token: &RefreshToken) {
-        if let Ok(old) =
-            self.state_dir().map(|folder| folder.join(FOLDER).join(hex::encode(device)))
-            && Store::exists(&old)
-            && let Err(error) = fs::rename(&old, old.with_file_name(hex::encode(token.device().0)))
-        {
-            tracing::warn!(%error, "could not keep the downloads for the new login");
+            self.notice_logout(&failure).await;
         }
     }
 
     fn downloads_of_login(&self) -> Option<PathBuf> {
-        let device = RefreshToken(self.login.as_ref()?.saved().refresh).device();
-        Some(self.state_dir().ok()?.join(FOLDER).join(hex::encode(device.0)))
+        self.downloads_of_device(&Owner::of(&self.login.as_ref()?.saved()).device).ok()
+    }
+
+    fn downloads_of_device(&self, device: &[u8]) -> Result<PathBuf, Failure> {
+        Ok(self.state_dir()?.join(FOLDER).join(hex::encode(device)))
     }
 }

@@ -127,7 +127,7 @@ impl Options {
 
     /// Connects to the node that `settles` selects, and updates what this machine keeps about the
     /// cluster. It saves the members, renews the lease of the downloads, and reports offline plays.
-    /// If the login has ended, it removes the downloads instead.
+    /// If the login has ended, it locks or removes the downloads instead.
     ///
     /// It also records servers that were reached over TLS, so that a later command does not send
     /// them a token in plaintext.
@@ -137,7 +137,10 @@ impl Options {
         settles: Settles,
     ) -> Result<ClusterConnection, Failure> {
         let found = self.find_any(servers, settles).await;
-        let found = found.inspect_err(|failure| self.notice_logout(failure))?;
+        if let Err(failure) = &found {
+            self.notice_logout(failure).await;
+        }
+        let found = found?;
 
         self.save_members(found.status()).await;
         Box::pin(self.check_in(&found)).await;

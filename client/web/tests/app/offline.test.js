@@ -2,11 +2,11 @@
 
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { renameSync, rmSync, statSync } from 'node:fs';
+import { renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { after, before, test } from 'node:test';
 import { launch } from './browsers.js';
 import { copyCollection } from './collection.js';
-import { Server, until } from './server.js';
+import { PASSWORD, Server, until } from './server.js';
 import { shoot } from './shots.js';
 import { Tab } from './tab.js';
 
@@ -296,13 +296,72 @@ test('a book of your own can be downloaded from its page', async () => {
   await tab.says(`#download-${id}`, '1 of 1');
 });
 
-test('a device that learns of its logout removes its downloads', async () => {
-  server.jam('logout', '--everywhere');
+/** The stored parts of songs in all of this browser's databases. */
+async function storedParts() {
+  const done = (request) =>
+    new Promise((resolve) => request.addEventListener('success', () => resolve(request.result)));
+  let count = 0;
+  for (const { name } of await indexedDB.databases()) {
+    const database = await done(indexedDB.open(name));
+    if (database.objectStoreNames.length > 0)
+      count += await done(database.transaction('parts').objectStore('parts').count());
+    database.close();
+  }
+  return count;
+}
+
+/** Runs a command of `jam` that reads these passwords. */
+function jamWith(passwords, ...words) {
+  writeFileSync(`${server.dir}/passwords`, passwords.join('\n'));
+  return server.jam(...words, '--password-file', `${server.dir}/passwords`);
+}
+
+async function logOut() {
+  await tab.load(`${server.url}/account`);
+  await Promise.all([tab.page.waitForNavigation(), tab.tap('#log-out')]);
+}
+
+const NEW_PASSWORD = 'battery staple';
+
+test('a new password locks the downloads and their unreported plays until their owner is back', async () => {
+  await tab.load('about:blank');
+  await server.kill();
+  await tab.load(`${server.url}/downloads`);
+  await tab.tap('#view button', 'Play Amber Harbour');
+  await hears(0);
+  await tab.run(() => window.hurry());
+  await hears(32);
+  await tab.tap('#skip');
+  await tab.says('#title', 'Northern Signals');
+  const annsParts = await tab.run(storedParts);
+  await tab.load('about:blank');
+
+  await restart();
+  const { plays } = server.jam('stats');
+  jamWith([PASSWORD, NEW_PASSWORD], 'passwd');
+  const { link } = server.jam('people', 'invite');
+  jamWith([PASSWORD], 'register', 'Bob', '--invite', link, '--state-dir', `${server.dir}/bob`);
+
+  await tab.logIn(server.url, 'Bob');
+  await tab.load(`${server.url}/downloads`);
+  await tab.says('#view', 'No downloads');
+  await downloadAlbum('Dusk');
+  assert.doesNotMatch(await tab.run(() => document.querySelector('#view').textContent), /Amber Harbour/);
+  await logOut();
+  assert.equal(await tab.run(storedParts), annsParts);
+  assert.equal(server.jam('stats', '--state-dir', `${server.dir}/bob`).plays, 0);
+
+  await tab.logIn(server.url, 'Ann', NEW_PASSWORD);
+  await until('the play', () => server.jam('stats').plays > plays);
+  await tab.load(`${server.url}/downloads`);
+  await tab.says('#view', '3 of 3 songs');
+});
+
+test('a device that was logged out by name removes its downloads', async () => {
+  await tab.load('about:blank');
+  server.jam('devices', 'forget', server.jam('devices').device);
   await tab.load(`${server.url}/`);
-  const left = async (url) => {
-    const { result, transact } = await import(`${url}/web/app/offline/store.js`);
-    return (await transact(({ parts }) => result(parts.count()))) + (await caches.keys()).length;
-  };
-  await until('the removal', async () => (await tab.run(left, server.url)) === 0);
+  const left = async () => (await tab.run(storedParts)) + (await tab.run(() => caches.keys())).length;
+  await until('the removal', async () => (await left()) === 0);
   assert.deepEqual(tab.problems, []);
 });

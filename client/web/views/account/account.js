@@ -91,8 +91,7 @@ export function accountView() {
     hasAccount() && appPasswords(),
     hasAccount() && apiTokens(),
     hasAccount() && scrobbling(),
-    hasAccount() &&
-      section(t('Invitations'), button(t('Invite a friend'), inviteFriend, { id: 'invite-account' }), accountInvites()),
+    hasAccount() && accountInvites(inviteFriend),
     section(
       t('Your data'),
       null,
@@ -112,7 +111,7 @@ export function accountView() {
  */
 async function endLogin(end) {
   visit.leave();
-  if (recall('downloads')) {
+  if (recall('downloads') || recall('download-owners')) {
     const { endWithDownloads } = await lazy.offline();
     await endWithDownloads(end);
   } else {

@@ -161,6 +161,23 @@ fn a_restore_keeps_the_plays_and_asks_for_new_tokens() -> Result<(), Rejection> 
 }
 
 #[test]
+fn after_a_new_password_the_plays_wait_for_a_new_token() -> Result<(), Rejection> {
+    let mut cluster = connected()?;
+    let mut state_after_password = |level: FeatureLevel| {
+        cluster.apply(Op::RaiseLevel(log::RaiseLevel { level: level.0 }));
+        cluster.grant(by(BOB), people_change::Kind::SetPassword("another hash".into()));
+        cluster.shard.scrobbling().of(BOBS_ID)[0].describe().state
+    };
+    assert_eq!(state_after_password(FeatureLevel(24)), "connected");
+    assert_eq!(state_after_password(FeatureLevel::PRIVATE), "needs_token");
+
+    cluster.hears(BOB, 1, 100, 299)?;
+    cluster.apply_checked(op(BOB, add()))?;
+    assert_eq!(waiting(&cluster), [100]);
+    Ok(())
+}
+
+#[test]
 fn connections_are_exported_and_go_with_their_account() -> Result<(), Rejection> {
     let mut cluster = connected()?;
     cluster.hears(BOB, 1, 100, 299)?;
