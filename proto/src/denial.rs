@@ -21,7 +21,7 @@ pub enum Denial {
     #[error("only a node itself does this")]
     NeedsNode,
     #[error(
-        "this cluster takes new accounts by invitation only; ask a member to run `jam people invite`"
+        "this cluster takes new accounts by invitation only; ask an operator to run `jam people invite`"
     )]
     NeedsInvite,
     #[error("you are not a member of this room (any more); ask somebody in it for a link")]
@@ -106,6 +106,8 @@ pub enum Denial {
     NotAdmitting,
     #[error("this room takes no files from guests; choose a song from the library")]
     NoGuestUploads,
+    #[error("your time as a guest is over; come back with `jam join LINK` and a valid link")]
+    StayEnded,
 }
 
 /// The end of the message of [`Denial::Full`]. Operators can raise a limit only if it is a [`Cap`].
@@ -155,6 +157,7 @@ impl Denial {
             Self::ListensOnly => Phrase::new("listens_only"),
             Self::NotAdmitting => Phrase::new("not_admitting"),
             Self::NoGuestUploads => Phrase::new("no_guest_uploads"),
+            Self::StayEnded => Phrase::new("stay_ended"),
             Self::Stolen => Phrase::new("login_copied"),
             Self::Claimed => Phrase::new("claimed"),
             Self::OtherCluster => Phrase::new("login_of_other_cluster"),
@@ -225,7 +228,8 @@ impl Denial {
             Self::LoggedOut | Self::Stolen | Self::OtherCluster => ErrorCode::LoggedOut,
             Self::WrongPassword => ErrorCode::WrongPassword,
             Self::NameTaken => ErrorCode::NameTaken,
-            Self::InviteVoid => ErrorCode::InviteVoid,
+            // After `LoggedOut`, a client would delete the login with which the guest can return.
+            Self::InviteVoid | Self::StayEnded => ErrorCode::InviteVoid,
             Self::PersonUnknown => ErrorCode::PersonUnknown,
             Self::RoomUnknown => ErrorCode::RoomUnknown,
             Self::TrackGone => ErrorCode::TrackGone,

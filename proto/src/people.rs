@@ -8,7 +8,6 @@ mod accounts;
 pub mod address_proof;
 mod api_tokens;
 mod app_passwords;
-mod calendar;
 mod change;
 mod devices;
 mod identities;
@@ -24,6 +23,7 @@ mod person;
 mod replay;
 pub mod rights;
 pub mod secrets;
+mod stays;
 mod wire;
 
 use std::sync::Arc;
@@ -48,6 +48,7 @@ pub use invite_table::Invite;
 pub(crate) use joining::may_invite;
 pub use person::{Device, Kind, Membership, Name, Person};
 pub(crate) use replay::Rules;
+pub(crate) use stays::{Dated, ValidLink};
 
 /// All people of a cluster. Clones share all data.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -62,8 +63,9 @@ pub struct People {
     keys: OrdMap<u64, PublicKey>,
     forgotten: u64,
     pub(crate) app_passwords: AppPasswords,
-    /// When each guest last got a token, in seconds since 1970.
+    /// When each guest last got a token, in seconds since 1970. Stays replace these dates.
     guest_dates: OrdMap<PersonId, i64>,
+    has_stays: bool,
     /// When each guest who is kept without a device logged out.
     logged_out_guests: OrdMap<PersonId, SharedTime>,
     joined_hosts: OrdMap<PersonId, joined_hosts::JoinedHost>,
@@ -101,6 +103,8 @@ pub(crate) struct Effects {
     pub joined: Option<NewMember>,
     /// The account that an operator has reset.
     pub reset: Option<PersonId>,
+    /// The accounts whose app passwords have ended, because somebody else may have had access.
+    pub revoked: Vec<PersonId>,
 }
 
 /// The circumstances under which a request is applied.
@@ -329,6 +333,7 @@ impl Applying<'_> {
             Change::Withdraw(invite) => self.withdraw(invite),
             Change::SetKey(node, key) => self.set_key(node, key),
             Change::Uploaded(track) => self.uploaded(track),
+            Change::Visit => Ok(()),
 
             Change::SetOperator { person, is_operator: true } => self.promote(person),
             Change::SetOperator { person, is_operator: false } => self.demote(person),

@@ -23,8 +23,8 @@ const STEERED_PPB_MAX: i64 = 1_000;
 /// The largest error of a wall clock that has been set.
 const WALL_ERROR_NS_MAX: i64 = 50 * MILLISECOND_NS;
 /// The largest error of a wall clock that has never been set. A node refuses the guests of another
-/// whose date is 90 days behind its own, so two clocks must differ by less.
-const UNSET_WALL_ERROR_NS_MAX: i64 = 40 * DAY_NS;
+/// whose date is a day behind its own, so two clocks must differ by less, even after some jumps.
+const UNSET_WALL_ERROR_NS_MAX: i64 = 4 * 3600 * SECOND_NS;
 /// 2030-01-01, which a correct wall clock shows when a simulation begins.
 const EPOCH: Duration = Duration::from_secs(1_893_456_000);
 /// How far into a step a reading may be. It is less than a step at any clock rate, so that clocks

@@ -352,7 +352,13 @@ impl Plan {
         let mut at_ms = QUIET_MS + draw_gap_ms(draws);
         while at_ms < self.liveness_ms {
             let duration_ms = draws.within(50..=mean_gap_ms * 2) as u64;
-            let kind = FaultKind::draw(self.profile, self.nodes, draws);
+            let mut kind = FaultKind::draw(self.profile, self.nodes, draws);
+            // A node whose date is a day ahead refuses guests, and the jumps of a run add up.
+            if self.people
+                && let FaultKind::Wall { by_secs, .. } = &mut kind
+            {
+                *by_secs /= 12;
+            }
             let until_ms = (at_ms + duration_ms).min(self.liveness_ms);
 
             let is_allowed = match kind {

@@ -61,13 +61,19 @@ export const standingLink = () => reuseOr('standing', () => createLink(STANDING_
 export const withdrawLink = (id) => nodes.post('/web/account', { action: 'withdraw', invite: id });
 
 /**
- * The user's open invites.
- * @param {string | null} room Null lists the invites for new accounts.
+ * The user's open invites to a room.
+ * @param {string} room
  */
 export async function listInvites(room) {
   const { invites } = await nodes.post('/web/account', { action: 'invites' });
+  return invites.filter((invite) => invite.room === room);
+}
+
+/** The open invites that lead to no room, and whether the user may invite accounts. */
+export async function listAccountInvites() {
+  const { invites, may_invite_accounts: mayInvite } = await nodes.post('/web/account', { action: 'invites' });
   // The first operator's setup code no longer works once there is an operator.
-  return invites.filter((invite) => invite.room === room && invite.purpose !== 'claim');
+  return { invites: invites.filter((invite) => invite.room === null && invite.purpose !== 'claim'), mayInvite };
 }
 
 /** What this browser shares with the walls that it set up for the current room. */

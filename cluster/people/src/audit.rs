@@ -103,6 +103,7 @@ impl Record {
 
             Change::SetKey(..) => action("set_key"),
             Change::Uploaded(_) => action("upload"),
+            Change::Visit => action("visit"),
         }
     }
 

@@ -28,6 +28,7 @@ pub async fn keep_files(directory: Arc<Directory>, mut founder: Option<OnClaim>)
         poll::pause(POLL_INTERVAL).await;
         directory.limits.sweep();
         directory.sweep_approvals();
+        directory.date_earlier_guests().await;
 
         match claim::commit(&directory).await {
             Ok(Some(secret)) => {

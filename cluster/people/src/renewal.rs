@@ -49,6 +49,7 @@ impl Directory {
                 Err(Denial::TokenExpired)
             }
         })?;
+        self.visit(&claims).await?;
 
         let expires_unix = self.now_unix() + i64::from(LIFETIME_SECS);
         let sign = self.signer().await?;
@@ -97,6 +98,7 @@ impl Directory {
             }
             shard.people().holder(&claims).map(|person| person.summary())
         })?;
+        self.visit(&claims).await?;
 
         let sign_access = self.signer().await?;
         let access_token = sign_access(grant, self.now_unix() + i64::from(LIFETIME_SECS));

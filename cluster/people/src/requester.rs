@@ -8,6 +8,7 @@ use jam_engine::task::opaque::Opaque;
 use jam_proto::author::Author;
 use jam_proto::command::{Command, RoomCommand};
 use jam_proto::ids::{DeviceId, PersonId, RoomCode, TrackId};
+use jam_proto::library::Item;
 use jam_proto::people::rights::{Circumstances, Claims, Need, Principal};
 use jam_proto::people::{Actor, Denial, Kind, Person};
 use jam_proto::shard::Shard;
@@ -140,8 +141,8 @@ impl Requester {
         if self.is_guest() == Ok(true) { self.person() } else { None }
     }
 
-    /// Checks that the login has not ended. An open stream lasts as long as its login, however old
-    /// its token is.
+    /// Checks that the login has not ended. An open stream lasts as long as its login and a guest's
+    /// stay, however old its token is.
     pub fn expect_logged_in(&self) -> Result<(), ApiError> {
         self.read_person(|_| ()).map(drop)
     }
@@ -187,6 +188,17 @@ impl Requester {
 
     pub async fn expect_hear(&self, track: TrackId) -> Result<(), ApiError> {
         self.require(&|state, person| self.check_track(state, person, track)).await
+    }
+
+    /// Checks that the requester may fetch the sound of an item that they have found.
+    pub async fn expect_hear_item(&self, item: &Item) -> Result<(), ApiError> {
+        self.require(&|state, person| {
+            // A node that has caught up may know of the item's copy only now.
+            let item = state.library().item(item.id).map_or(item, AsRef::as_ref);
+            let may_hear = person.is_none_or(|person| state.view().may_hear_item(person, item));
+            if may_hear { Ok(()) } else { Err(Denial::NeedsAccount) }
+        })
+        .await
     }
 
     /// The signed URL of a track that the requester may hear. A request that came with a signature
@@ -296,7 +308,7 @@ impl Requester {
         let Some(client) = &self.client else { return Ok(()) };
         client.directory.group.read(|state| {
             let person = match self.login() {
-                Some((_, claims)) => Some(state.people().holder(claims)?),
+                Some((directory, claims)) => Some(directory.holder(state, claims)?),
                 None => None,
             };
             rule(state, person)
@@ -307,7 +319,7 @@ impl Requester {
     /// login has ended.
     fn read_person<T>(&self, read: impl FnOnce(&Person) -> T) -> Result<Option<T>, ApiError> {
         let Some((directory, claims)) = self.login() else { return Ok(None) };
-        let value = directory.group.read(|state| state.people().holder(claims).map(read))?;
+        let value = directory.group.read(|state| directory.holder(state, claims).map(read))?;
         Ok(Some(value))
     }
 

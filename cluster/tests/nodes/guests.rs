@@ -50,6 +50,7 @@ async fn a_late_date_refuses_a_guest_until_it_is_corrected_or_they_follow_a_new_
     let (host, party) = ann.start(&mut command()).await;
     enter(&sam, &party);
     enter(&tom, &party);
+    let person = tom.jam(&["whoami"])["person"].clone();
     drop(host);
 
     let late = [
@@ -62,6 +63,7 @@ async fn a_late_date_refuses_a_guest_until_it_is_corrected_or_they_follow_a_new_
     assert_eq!(sam.jam(&["status"])["error"]["code"], "invite_void");
     enter(&tom, &later);
     assert_eq!(tom.jam(&["status"])["room"], party["room"]);
+    assert_eq!(tom.jam(&["whoami"])["person"], person);
     drop(host);
 
     let _host = ann.start(&mut command()).await;

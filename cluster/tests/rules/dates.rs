@@ -1,5 +1,5 @@
-//! Machines whose date is wrong by a year. The random simulations keep dates within the 90 days
-//! that a guest's access lasts.
+//! Machines whose date is wrong by a year. The random simulations keep dates within the day that
+//! a guest may be away.
 
 use jam_proto::error_code::ErrorCode;
 use jam_proto::people::Purpose;

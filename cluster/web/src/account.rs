@@ -91,7 +91,11 @@ pub async fn account(
 
         Action::Invites => {
             let reply = accounts.list_invites(call(from, Default::default())).await?;
-            json!({"invites": Value::from_iter(reply.get_ref().invites.iter().map(invite))})
+            let wire::ListInvitesReply { invites, may_invite_accounts } = reply.get_ref();
+            json!({
+                "invites": Value::from_iter(invites.iter().map(invite)),
+                "may_invite_accounts": may_invite_accounts,
+            })
         }
         Action::Invite { purpose, secret, lifetime_secs } => {
             let purpose = Some(wire::Purpose { kind: Some(purpose.into()) });

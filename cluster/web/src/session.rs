@@ -16,8 +16,9 @@ use jam_api::calls::http_error::HttpError;
 use jam_api::calls::json::{call, parse, respond};
 use jam_api::services::admission::Proxied;
 use jam_api::services::auth::AuthService;
+use jam_engine::error::api_error::ApiError;
 use jam_proto::error_code::ErrorCode;
-use jam_proto::people::secrets::RefreshToken;
+use jam_proto::people::secrets::{InviteSecret, RefreshToken};
 use jam_proto::phrase;
 use jam_proto::phrase::{Phrase, Phrased};
 use jam_proto::wire::v1::accounts_server::Accounts;
@@ -110,7 +111,8 @@ pub async fn session(
         }
 
         Action::Enter { name, invite, attempt } => {
-            let token = first_token(attempt);
+            let earlier = token_of_returning_guest(&web, &headers, &invite).await?;
+            let token = earlier.unwrap_or_else(|| first_token(attempt));
             let credentials = Credentials { invite, ..credentials(name, token) };
             (auth.enter(call(&extensions, credentials)).await?, token)
         }
@@ -142,6 +144,18 @@ pub async fn session(
     answer_with_login(&web, &extensions, &headers, login.into_inner(), token).await
 }
 
+/// The token in the cookie, if it is that of a guest whom this link brings back.
+async fn token_of_returning_guest(
+    web: &Web,
+    headers: &HeaderMap,
+    invite: &[u8],
+) -> Result<Option<RefreshToken>, ApiError> {
+    let Some(token) = cookie::read(web, headers) else { return Ok(None) };
+    let link = InviteSecret::from_wire(invite)?.id();
+    let is_returning = web.accounts.directory.is_returning_guest(token, link).await?;
+    Ok(is_returning.then_some(token))
+}
+
 /// Continues the login in the cookie, with the next refresh token.
 async fn resume(
     web: &Web,
@@ -165,7 +179,7 @@ async fn resume(
         Err(ended) if ErrorCode::of(&ended) == Some(ErrorCode::LoggedOut) => {
             Ok(answer(web, extensions, headers, None))
         }
-        // A guest was away for too long. The cookie stays, since this node's date may be wrong.
+        // A guest's stay has ended. The cookie stays, so that a link brings the same guest back.
         Err(lapsed) if ErrorCode::of(&lapsed) == Some(ErrorCode::InviteVoid) => {
             let needs_login = needs_login(web, extensions);
             Ok(respond(&json!({"login": null, "needs_login": needs_login, "lapsed": true})))

@@ -42,6 +42,9 @@ impl Applying<'_> {
             person.kind = kind;
             person.password = password;
             person.devices.entry(device.id).and_modify(|own| own.name = device.name);
+            for membership in person.rooms.values_mut() {
+                membership.stay = None;
+            }
         });
 
         if let Some(invite) = invite {
@@ -66,7 +69,7 @@ impl Applying<'_> {
         let name = self.rules.distinct_name(self, name, id, std::slice::from_ref(&room));
         let mut guest = Person::new(id, name, Kind::Guest, String::new());
         let joined = self.rules.validate_joining(self, &guest, invite, &room, role)?;
-        guest.rooms.insert(room, Membership { role, invite });
+        guest.rooms.insert(room, Membership { role, invite, stay: None });
 
         self.add(guest, Some(invite), device)?;
         self.effects.joined = joined;

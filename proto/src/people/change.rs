@@ -81,6 +81,8 @@ pub enum Change {
     SetKey(u64, PublicKey),
     /// Records that the person who asks has sent all bytes of a track.
     Uploaded(TrackId),
+    /// Only records the date, as every change does.
+    Visit,
     /// Makes an account an operator, or ends that.
     SetOperator { person: PersonId, is_operator: bool },
 }
@@ -213,6 +215,7 @@ impl Change {
             Kind::Withdraw(invite) => Self::Withdraw(InviteId::from_wire(invite)?),
             Kind::SetKey(set) => Self::SetKey(set.node, PublicKey::from_wire(&set.key)?),
             Kind::Uploaded(track) => Self::Uploaded(TrackId::from_wire(track)?),
+            Kind::Visit(wire::Done {}) => Self::Visit,
             Kind::IdentityLogIn(_) | Kind::Link(_) | Kind::Unlink(_) => {
                 return Err(Malformed::Contradiction("this change is about an identity"));
             }

@@ -9,7 +9,7 @@ use super::{Applying, People};
 use crate::denial::Denial;
 use crate::ids::{InviteId, PersonId, RoomCode};
 use crate::limits;
-use crate::settings::Cap;
+use crate::settings::{Cap, Settings, Toggle};
 use crate::time::{Flicks, SharedTime};
 
 /// How long an invite is remembered after it has ended, so that a retried request does not create
@@ -71,6 +71,16 @@ impl People {
             let is_ordinary = matches!(invite.purpose, Purpose::Room(..) | Purpose::Account);
             sees_all || (sees_own && is_ordinary && invite.by == person)
         })
+    }
+
+    /// Whether somebody may make links with which people register.
+    pub(super) fn may_invite_accounts(&self, settings: &Settings, actor: Actor) -> bool {
+        let is_guest = self.person_of(actor).is_some_and(|person| person.kind == Kind::Guest);
+        // Until somebody claims a cluster, anybody without a login operates it.
+        let operates_unclaimed = actor == Actor::Anonymous && !self.has_operator();
+        self.is_operator(actor)
+            || operates_unclaimed
+            || (settings.is_on(Toggle::AccountsInvite) && !is_guest)
     }
 
     /// The invites to a room, including those that have ended recently.
@@ -158,7 +168,10 @@ impl Applying<'_> {
             _ if self.caller().is_ok_and(|caller| caller.kind == Kind::Guest) => {
                 Err(Denial::NeedsAccount)
             }
-            Purpose::Account => Ok(()),
+            Purpose::Account => {
+                let may = self.rules.may_invite_accounts(self.state, self.settings, self.actor);
+                if may { Ok(()) } else { Err(Denial::NeedsOperator) }
+            }
             Purpose::Operator => self.expect_operator(),
             // Resetting one's own account would let a stolen token set a password without the old
             // one.
@@ -224,6 +237,7 @@ impl Applying<'_> {
             return Err(Denial::InviteVoid);
         }
         self.state.invites.end(id, self.now);
+        self.rules.end_printed_links(self, id);
         Ok(())
     }
 
@@ -248,6 +262,7 @@ impl Applying<'_> {
     /// may have acted as this person, and could use those to get back in with an account.
     pub(super) fn revoke_indirect_access(&mut self, person: PersonId) {
         self.state.app_passwords.remove_all(person);
+        self.effects.revoked.push(person);
         self.void_invites(|invite| {
             invite.by == Some(person) && !matches!(invite.purpose, Purpose::Room(..))
         });

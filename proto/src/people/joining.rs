@@ -67,7 +67,8 @@ impl Applying<'_> {
         // mention them.
         let mut rooms = caller.rooms.clone();
         rooms.retain(|code, _| is_member_of(code) || (is_guest && self.room(code).is_some()));
-        rooms.insert(code, Membership { role, invite });
+        let stay = caller.stay_in(&code);
+        rooms.insert(code, Membership { role, invite, stay });
         if is_guest && rooms.len() > limits::GUEST_ROOMS_MAX {
             return Err(Denial::Full("rooms of one guest", limits::GUEST_ROOMS_MAX));
         }

@@ -9,6 +9,7 @@ use super::person::Kind;
 use super::{Applying, People};
 use crate::ids::{InviteId, PersonId, RoomCode};
 use crate::rules::Role;
+use crate::time::SharedTime;
 use crate::wire::log::v1::InviteLabel;
 use crate::wire::v1::LinkKind;
 
@@ -56,6 +57,16 @@ impl People {
         open.filter_map(|(_, label)| Some(label.secret.as_ref()?.key))
     }
 
+    /// Ends the links whose secrets are stored. As after a ban, walls and hosts then show new ones.
+    pub(crate) fn end_stored_links(&mut self, now: SharedTime) {
+        for (id, label) in self.labels.clone() {
+            if label.secret.is_some() {
+                self.note_ban(id, now);
+                self.end_invite(id, now);
+            }
+        }
+    }
+
     /// Erases the names that a person has given to their links.
     pub(super) fn erase_link_names_of(&mut self, person: PersonId) {
         for id in self.invites.find(Key::Maker(Some(person))) {
@@ -91,6 +102,25 @@ impl People {
 }
 
 impl Applying<'_> {
+    /// If a standing link was withdrawn, this ends the guest links that machines have made for its
+    /// room with their admin tokens. An earlier release has printed those in its place.
+    pub(super) fn end_printed_links(&mut self, withdrawn: InviteId) {
+        let purpose = self.state.invite(withdrawn).map(|invite| invite.purpose.clone());
+        let Some(Purpose::Room(code, Role::Guest)) = &purpose else { return };
+        if !self.state.has_kind(withdrawn, LinkKind::Standing) {
+            return;
+        }
+
+        for id in self.state.invites_to(code) {
+            let Some(invite) = self.state.invite(id) else { continue };
+            let is_by_machine = invite.by.is_none() && !self.state.terms(id).by_unverified;
+            let is_alike = Some(&invite.purpose) == purpose.as_ref();
+            if is_by_machine && is_alike && self.state.invite_label(id).is_none() {
+                self.state.end_invite(id, self.now);
+            }
+        }
+    }
+
     /// Whether this is the standing link of a room that the caller owns. They may withdraw it,
     /// whoever made it.
     pub(super) fn is_standing_link_of_caller(&self, id: InviteId) -> bool {

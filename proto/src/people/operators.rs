@@ -8,6 +8,7 @@ use super::change::Purpose;
 use super::person::{Kind, Person};
 use crate::denial::Denial;
 use crate::ids::PersonId;
+use crate::settings::{Settings, Toggle};
 
 impl Applying<'_> {
     pub(super) fn promote(&mut self, id: PersonId) -> Result<(), Denial> {
@@ -43,9 +44,10 @@ impl Applying<'_> {
         }
 
         self.state.edit(id, |person| person.kind = Kind::Account);
-        // With one of these, they could become an operator again or take over an account.
+        let rules = self.rules;
+        let settings = self.settings;
         self.void_invites(|invite| {
-            invite.by == Some(id) && matches!(invite.purpose, Purpose::Operator | Purpose::Reset(_))
+            invite.by == Some(id) && rules.ends_with_demotion(settings, &invite.purpose)
         });
         Ok(())
     }
@@ -65,5 +67,14 @@ impl Applying<'_> {
     fn kind_of_account(&self, id: PersonId) -> Result<Kind, Denial> {
         let kind = self.state.get(id).map(|person| person.kind);
         kind.filter(|kind| *kind != Kind::Guest).ok_or(Denial::PersonUnknown)
+    }
+}
+
+/// Whether an invite is one that its maker could not make without being an operator.
+pub(super) fn ends_with_demotion(settings: &Settings, purpose: &Purpose) -> bool {
+    match purpose {
+        Purpose::Operator | Purpose::Reset(_) => true,
+        Purpose::Account => !settings.is_on(Toggle::AccountsInvite),
+        Purpose::Room(..) | Purpose::Claim => false,
     }
 }

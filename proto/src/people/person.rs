@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use imbl::OrdSet;
 
+use super::stays::Stay;
 use crate::author::Author;
 use crate::ids::{DeviceId, InviteId, PersonId, RoomCode, TokenHash, TrackId};
 use crate::limits::{ACCOUNT_QUOTA, GUEST_QUOTA, Quota};
@@ -49,7 +50,7 @@ pub struct Name {
 pub enum Kind {
     /// Joined by a link, has no password, and may enter only the rooms of their invites.
     Guest,
-    /// May make rooms, enter open ones, and invite others.
+    /// May make rooms, enter open ones, and invite guests.
     Account,
     /// An account that may also change the cluster and other accounts.
     Operator,
@@ -73,6 +74,8 @@ pub struct Membership {
     pub role: Role,
     /// The invite that the person followed.
     pub invite: InviteId,
+    /// Only a guest has one.
+    pub(crate) stay: Option<Stay>,
 }
 
 impl Person {

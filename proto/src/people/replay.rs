@@ -1,13 +1,16 @@
 //! The replaced rules of accounts, guests and invites: see [`crate::replay`].
 
-use super::change::{Change, Purpose};
+mod calendar;
+
+use super::change::{Actor, Change, Purpose};
 use super::person::{Kind, Membership, Name, Person};
-use super::{Applying, NewMember, People, devices};
+use super::{Applying, Dated, NewMember, People, devices, operators};
 use crate::denial::Denial;
 use crate::ids::{InviteId, PersonId, RoomCode};
 use crate::limits;
 use crate::replay::rules;
 use crate::rules::Role;
+use crate::settings::Settings;
 
 rules! {
     pub(crate) struct Rules;
@@ -65,6 +68,36 @@ rules! {
         ..SUCCESSORS => cx.state.operators == 1,
         _ => cx.is_last_operator(id),
     }
+
+    /// Guests had no stays.
+    fn begin_stays(people: &mut People, now_unix: i64) {
+        ..PRIVATE => (),
+        _ => people.begin_stays(now_unix),
+    }
+
+    /// A guest had one date, that of their last token.
+    fn record_date(people: &mut People, dated: Dated<'_>) {
+        ..PRIVATE => people.record_token(&dated.request.change, dated.now, dated.now_unix),
+        _ => people.record_date(dated),
+    }
+
+    /// Anybody but a guest could invite accounts.
+    fn may_invite_accounts(people: &People, settings: &Settings, actor: Actor) -> bool {
+        ..PRIVATE => people.person_of(actor).is_none_or(|person| person.kind != Kind::Guest),
+        _ => people.may_invite_accounts(settings, actor),
+    }
+
+    /// A former operator's links for accounts stayed open.
+    fn ends_with_demotion(settings: &Settings, purpose: &Purpose) -> bool {
+        ..PRIVATE => matches!(purpose, Purpose::Operator | Purpose::Reset(_)),
+        _ => operators::ends_with_demotion(settings, purpose),
+    }
+
+    /// The link that a machine had made for itself outlasted the standing link.
+    fn end_printed_links(cx: &mut Applying<'_>, withdrawn: InviteId) {
+        ..PRIVATE => (),
+        _ => cx.end_printed_links(withdrawn),
+    }
 }
 
 fn expect_no_guest(cx: &Applying<'_>) -> Result<(), Denial> {
@@ -85,7 +118,7 @@ fn accept_without_membership(cx: &mut Applying<'_>, invite: InviteId) -> Result<
     }
 
     let mut rooms = caller.rooms.clone();
-    rooms.insert(code, Membership { role, invite });
+    rooms.insert(code, Membership { role, invite, stay: None });
     if rooms.len() > limits::GUEST_ROOMS_MAX {
         return Err(Denial::Full("rooms of one guest", limits::GUEST_ROOMS_MAX));
     }

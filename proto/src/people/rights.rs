@@ -102,9 +102,16 @@ impl Person {
         let role = room.role_given(&self.author, as_member);
         match self.kind {
             Kind::Operator if !room.has_verified_owner() => Ok(Role::Owner),
+            Kind::Guest if as_member != Some(Role::Owner) && self.has_closed_stay_in(room) => {
+                role.and(Err(Denial::NotInvited))
+            }
             // A link to one room opens no other one.
             Kind::Guest => role.and(as_member.ok_or(Denial::NotInvited)),
             Kind::Account | Kind::Operator => role,
         }
+    }
+
+    fn has_closed_stay_in(&self, room: &Room) -> bool {
+        self.stay_in(room.code()).is_some_and(|stay| stay.is_closed)
     }
 }

@@ -10,6 +10,7 @@ use super::invite_table::Invite;
 use super::invites::Terms;
 use super::joined_hosts::{JoinedHost, Machine};
 use super::person::{Device, Kind, Membership, Name, Person};
+use super::stays::Stay;
 use crate::convert::{Malformed, instant};
 use crate::ids::{DeviceId, InviteId, PersonId, PublicKey, TokenHash, TrackId};
 use crate::rules::Role;
@@ -48,6 +49,7 @@ impl People {
         log::People {
             logged_out_guests: logged_out.collect(),
             guest_dates: dates.collect(),
+            has_stays: self.has_stays,
             joined_hosts: hosts.collect(),
             identities: self.identities.to_wire(),
             people: self.iter().map(Person::to_wire).collect(),
@@ -62,7 +64,8 @@ impl People {
     /// Restores the people from a snapshot, and rebuilds the indexes. A person, name or device that
     /// occurs twice is refused.
     pub(crate) fn from_wire(wire: &log::People) -> Result<Self, Malformed> {
-        let mut people = Self { forgotten: wire.forgotten, ..Self::default() };
+        let mut people =
+            Self { forgotten: wire.forgotten, has_stays: wire.has_stays, ..Self::default() };
 
         for person in &wire.people {
             let person = Person::from_wire(person)?;
@@ -133,9 +136,10 @@ impl Person {
             seen: device.seen.0,
             refresh: device.refresh.iter().map(|hash| hash.to_wire()).collect(),
         });
-        let rooms = self.rooms.iter().map(|(room, Membership { role, invite })| log::Membership {
-            role: Some(role.to_wire(room)),
-            invite: invite.to_wire(),
+        let rooms = self.rooms.iter().map(|(room, membership)| log::Membership {
+            role: Some(membership.role.to_wire(room)),
+            invite: membership.invite.to_wire(),
+            stay: membership.stay.map(Stay::to_wire),
         });
 
         log::Person {
@@ -167,9 +171,10 @@ impl Person {
             person.devices.insert(DeviceId::from_wire(&device.id)?, parsed);
         }
 
-        for log::Membership { role, invite } in &wire.rooms {
+        for log::Membership { role, invite, stay } in &wire.rooms {
             let (room, role) = Role::from_wire(role.as_ref().ok_or(Malformed::Missing("a role"))?)?;
-            person.rooms.insert(room, Membership { role, invite: InviteId::from_wire(invite)? });
+            let invite = InviteId::from_wire(invite)?;
+            person.rooms.insert(room, Membership { role, invite, stay: stay.map(Stay::from_wire) });
         }
 
         for track in &wire.uploads {

@@ -14,6 +14,7 @@ use crate::command::{Command, Rejection};
 use crate::convert::Malformed;
 use crate::denial::Denial;
 use crate::ids::{PersonId, RoomCode, TrackId};
+use crate::library::Item;
 use crate::people::{Kind, Person};
 use crate::room::{self, Room};
 use crate::rules::{Access, Role, Switch};
@@ -84,10 +85,8 @@ impl View<'_> {
         }
 
         let may_enter = |code| self.core.may_enter(Some(person.id), code).is_ok();
-        let invited_rooms = person.rooms.keys();
-        let mut showing_rooms = invited_rooms
-            .filter(|code| self.guest_access.shows_track(self.core, person.id, code, *track));
-        if showing_rooms.any(may_enter) {
+        let shows_it = |code| self.guest_access.shows_track(self.core, person.id, code, *track);
+        if person.rooms.keys().any(|code| shows_it(code) && may_enter(code)) {
             return true;
         }
 
@@ -95,8 +94,16 @@ impl View<'_> {
             let viewer = self.personal_viewer(Some(person.id), None);
             self.core.library.items_of(*track).any(|item| self.may_use(&viewer, item))
         };
-        person.kind != Kind::Guest
-            && (self.core.uses.rooms_with(*track).any(may_enter) || is_in_library())
+        let is_in_room =
+            || self.core.uses.rooms_with(*track).any(|code| may_enter(code) && shows_it(code));
+        person.kind != Kind::Guest && (is_in_room() || is_in_library())
+    }
+
+    /// Whether a person may fetch the sound of an item that they may use. A guest finds songs in
+    /// order to request them, and gets only those that they may hear by their hash.
+    pub fn may_hear_item(self, person: &Person, item: &Item) -> bool {
+        let mut tracks = item.track.into_iter().chain(self.core.provisional_of(item));
+        person.kind != Kind::Guest || tracks.any(|track| self.may_hear(person.id, &track))
     }
 
     /// Whether a person may queue a track by its hash: they may hear it, or they could queue it in

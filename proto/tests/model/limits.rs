@@ -349,6 +349,16 @@ mod largest {
         let (id, name) = (|| vec![255; 16], || text(limits::USER_NAME_BYTES_MAX));
         let derived = || text(limits::DERIVED_TEXT_BYTES_MAX);
         let role = Some(wire::RoomRole { room: text(14), role: text(8) });
+        let date = i64::MIN;
+        let stay = log::Stay {
+            came_unix: date,
+            seen_unix: date,
+            last_song_unix: Some(date),
+            kept_until_unix: date,
+            is_closed: true,
+        };
+        // Only a guest has no more than one device.
+        let stay = (devices == 1).then_some(stay);
         let device = log::Device { id: id(), name: name(), seen: i64::MIN, refresh: vec![id(); 8] };
         log::Person {
             id: id(),
@@ -361,7 +371,7 @@ mod largest {
             password: derived(),
             generation: u64::MAX,
             devices: vec![device; devices],
-            rooms: vec![log::Membership { role, invite: id() }; rooms],
+            rooms: vec![log::Membership { role, invite: id(), stay }; rooms],
             uploads: Vec::new(),
         }
     }

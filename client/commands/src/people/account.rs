@@ -37,21 +37,26 @@ pub(super) async fn end_login(options: &Options) -> Result<(), Failure> {
     let logging_out =
         ask(options, "the logout", async |mut node| node.log_out(LogOutRequest::default()).await);
     match logging_out.await {
-        Err(failure) if failure.code() != ErrorCode::LoggedOut => Err(failure),
-        _ => Ok(()),
+        // A guest whose stay has ended has no access to give up.
+        Err(failure) if matches!(failure.code(), ErrorCode::LoggedOut | ErrorCode::InviteVoid) => {
+            Ok(())
+        }
+        logged_out => logged_out.map(drop),
     }
 }
 
 /// Deletes the login and its downloads from this machine.
 pub(super) async fn forget_login(options: &Options) -> Result<(), Failure> {
-    let Some(login) = &options.login else { return Ok(()) };
     // The login is removed even if its downloads can't be.
     let downloads_removed = options.remove_downloads();
-    login
-        .remove()
-        .await
-        .map_err(|error| Failure::local(format!("can't remove {login:?}"), error))?;
+    remove_login(options).await?;
     downloads_removed
+}
+
+/// Deletes the login from this machine, and leaves its downloads alone.
+pub(super) async fn remove_login(options: &Options) -> Result<(), Failure> {
+    let Some(login) = &options.login else { return Ok(()) };
+    login.remove().await.map_err(|error| Failure::local(format!("can't remove {login:?}"), error))
 }
 
 /// Reads what the cluster knows about the caller.

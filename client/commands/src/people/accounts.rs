@@ -20,7 +20,7 @@ const RESET_LIFETIME: Duration = Duration::from_secs(24 * 3600);
 
 /// List accounts and guests, invite somebody to register, or promote, reset or delete an account
 #[derive(Args, Debug)]
-#[command(after_help = "Examples:\n  jam people           for operators\n  jam people invite")]
+#[command(after_help = "Examples:\n  jam people\n  jam people invite")]
 pub struct PeopleArgs {
     #[command(subcommand)]
     pub verb: Option<PeopleVerb>,
@@ -28,7 +28,7 @@ pub struct PeopleArgs {
 
 #[derive(Subcommand, Debug)]
 pub enum PeopleVerb {
-    /// Create a registration link
+    /// Create a registration link (operators, unless the cluster setting accounts-invite is on)
     #[command(
         after_help = "Examples:\n  jam people invite\n  jam people invite --uses 5 --for 30d"
     )]
@@ -49,7 +49,7 @@ pub enum PeopleVerb {
         /// A name or an id, as `jam people` lists them
         name: String,
     },
-    /// Make an operator an ordinary account, and end their operator and reset links (operators)
+    /// Make an operator an ordinary account, and end their registration and reset links (operators)
     #[command(after_help = "Example:\n  jam people demote ann")]
     Demote {
         /// A name or an id, as `jam people` lists them

@@ -7,6 +7,7 @@ use jam_listener::error::Failure;
 use jam_listener::net::connection::ask_unauthenticated;
 use jam_listener::net::invite_link::{InviteLink, NoInvite, is_link};
 use jam_listener::net::login::{Login, Reach, Saved};
+use jam_listener::options::downloads::Owner;
 use jam_listener::options::{Options, RoomArg};
 use jam_proto::error_code::ErrorCode;
 use jam_proto::people::secrets::{RefreshToken, digest};
@@ -14,7 +15,7 @@ use jam_proto::wire::v1::{self as wire, AcceptRequest, Credentials, Person};
 use jam_world::{Disk, make_lasting_folder, replace_secret};
 use tonic::Response;
 
-use super::account::{end_login, forget_login};
+use super::account::{end_login, remove_login};
 use super::calls::{change, person_json, person_text};
 use super::passwords::DeviceArgs;
 
@@ -54,10 +55,14 @@ pub async fn follow_link(typed: &Options, room: &mut RoomArg) -> Result<Options,
         {
             // The login has ended, so the device enters as a guest.
             Err(failure) if failure.code() == ErrorCode::LoggedOut => {}
-            // A guest who was away for too long enters again. If the link itself has expired, that
-            // fails too.
+            // The guest's stay has ended. If the link has ended too, entering anew reports that.
             Err(failure)
-                if failure.code() == ErrorCode::InviteVoid && login.saved().reach.as_guest => {}
+                if failure.code() == ErrorCode::InviteVoid && login.saved().reach.as_guest =>
+            {
+                if return_as_guest(&options, login, &invite).await? {
+                    return Ok(options);
+                }
+            }
             accepted => return accepted.map(|_| options),
         }
     }
@@ -77,6 +82,32 @@ pub async fn follow_link(typed: &Options, room: &mut RoomArg) -> Result<Options,
         person_text(&guest)
     ));
     Ok(options.logged_in())
+}
+
+/// Enters with this device's own token, which brings the same guest back. Returns whether it did.
+async fn return_as_guest(options: &Options, guest: &Login, invite: &[u8]) -> Result<bool, Failure> {
+    let saved = guest.saved();
+    let credentials = Credentials {
+        name: saved.name.clone(),
+        invite: invite.to_vec(),
+        device: machine_name(),
+        refresh_token: saved.refresh.to_vec(),
+        ..Credentials::default()
+    };
+
+    let dialer = options.dialer()?;
+    let entered =
+        ask_unauthenticated(&dialer, options.servers()?, options.deadline, async |node| {
+            node.auth().enter(credentials.clone()).await
+        });
+    match entered.await {
+        // The next request gets an access token in the usual way, and saves it.
+        Ok(_) => Ok(true),
+        Err(failure) => match failure.code() {
+            ErrorCode::InviteVoid | ErrorCode::Unauthenticated => Ok(false),
+            _ => Err(failure),
+        },
+    }
 }
 
 pub(super) fn parse_link(link: &str) -> Result<InviteLink, Failure> {
@@ -218,13 +249,15 @@ pub(super) async fn end_previous_login(
     person: &Person,
     token: RefreshToken,
 ) -> Result<(), Failure> {
-    options.pass_downloads_to(&person.id, &token);
+    let previous = options.login.as_ref().map(|login| Owner::of(&login.saved()));
+    let new = Owner { person: person.id.clone(), device: token.device().to_wire() };
+    options.pass_downloads(previous, &new);
 
     if options.login.as_ref().is_some_and(|before| before.saved().refresh != token.0) {
         // Once its file is deleted nobody can use the old login, even if the cluster does not learn
         // of the logout.
         let _ = end_login(options).await;
-        forget_login(options).await?;
+        remove_login(options).await?;
     }
     Ok(())
 }

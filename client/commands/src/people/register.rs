@@ -18,7 +18,7 @@ use crate::common::run::{Context, Run};
 pub struct RegisterArgs {
     /// What others will call you [default: --user]
     pub name: Option<String>,
-    /// The link that a member made with `jam people invite`, or the setup code (claim) that the
+    /// The link that an operator made with `jam people invite`, or the setup code (claim) that the
     /// first node printed
     #[arg(long, value_name = "LINK", hide_env_values = true)]
     pub invite: Option<String>,

@@ -114,7 +114,7 @@ impl<'a> Party<'a> {
         Ok(Target::for_one_command(self.user.find().await?, self.room.clone()))
     }
 
-    /// The current link. It stays the same until its invite ends, by time or by a ban.
+    /// The current link. It stays the same until it expires, is replaced, or ends with a ban.
     pub async fn link(&self) -> Result<Link, Failure> {
         if !self.is_recorded.get() {
             Box::pin(record::commit(&self.admin, &self.user, self.folder)).await?;
@@ -128,22 +128,13 @@ impl<'a> Party<'a> {
         let mut uses_left = listed.map(|invite| invite.uses_left);
 
         let is_unlabelled = listed.is_some_and(|own| own.kind() != wire::LinkKind::Standing);
-        if is_unlabelled && !self.folder.state().is_visiting {
-            let twin = self.folder.state().twin_invite;
-            if !twin.is_empty() && open.iter().all(|invite| invite.id != twin) {
-                Box::pin(self.withdraw_link()).await?;
-                uses_left = None;
-            } else if !self.has_tried_adoption.get() {
-                Box::pin(self.adopt_link(secret, &purpose)).await?;
-            }
+        if is_unlabelled && !self.folder.state().is_visiting && !self.has_tried_adoption.get() {
+            Box::pin(self.adopt_link(secret, &purpose)).await?;
         }
 
         if uses_left.is_none() {
-            (secret, uses_left) = Box::pin(self.new_link(&purpose)).await?;
-            self.folder.update(|state| {
-                state.invite = secret.0;
-                state.twin_invite.clear();
-            })?;
+            (secret, uses_left) = Box::pin(self.standing_link(&purpose)).await?;
+            self.folder.update(|state| state.invite = secret.0)?;
         }
 
         Ok(Link {
@@ -154,14 +145,11 @@ impl<'a> Party<'a> {
     }
 
     /// Returns the secret of the room's standing link, and how many uses it has left if that is
-    /// known. The walls and the person who issued a ban show the same link.
-    async fn new_link(&self, purpose: &Purpose) -> Result<(InviteSecret, Option<u32>), Failure> {
-        // The link of a friend's machine must end when that machine is removed, so it is not the
-        // party's standing link.
-        if self.folder.state().is_visiting {
-            return self.new_own_link(purpose).await;
-        }
-
+    /// known. Every machine, the walls and the page show the same link.
+    async fn standing_link(
+        &self,
+        purpose: &Purpose,
+    ) -> Result<(InviteSecret, Option<u32>), Failure> {
         let request = wire::InviteRequest {
             secret: Vec::new(),
             purpose: Some(purpose.to_wire()),
@@ -176,16 +164,6 @@ impl<'a> Party<'a> {
         let reply = asked.await?;
         let secret = invites::shared_secret(&reply)?;
         Ok((secret, reply.invite.map(|invite| invite.uses_left)))
-    }
-
-    /// Makes a link that only this machine shows.
-    async fn new_own_link(
-        &self,
-        purpose: &Purpose,
-    ) -> Result<(InviteSecret, Option<u32>), Failure> {
-        let secret = InviteSecret(rand::random());
-        account::invite(&self.admin, secret, purpose, LINK_LIFETIME, LINK_USES).await?;
-        Ok((secret, None))
     }
 
     /// Where commands on this machine reach the node.
@@ -344,13 +322,7 @@ impl<'a> Party<'a> {
         match adopted.await {
             // Somebody else has made it, after a ban. It stays an ordinary link.
             Err(failure) if failure.code() == ErrorCode::InviteVoid => {}
-            adopted => {
-                // An earlier release has let the page make a second link.
-                let standing = invites::shared_secret(&adopted?)?;
-                if standing.id() != secret.id() {
-                    self.folder.update(|state| state.twin_invite = standing.id().to_wire())?;
-                }
-            }
+            adopted => drop(adopted?),
         }
         self.has_tried_adoption.set(true);
         Ok(())
@@ -361,7 +333,7 @@ impl<'a> Party<'a> {
         Ok(view.room.member_role(&self.user.author()?) == Some(Role::Owner))
     }
 
-    /// Ends the link that only this machine shows.
+    /// Ends the link that an earlier release has made for this machine alone.
     async fn withdraw_link(&self) -> Result<(), Failure> {
         let invite = InviteSecret(self.folder.state().invite).id().to_wire();
         let open = invites::list_open(&self.admin).await?;

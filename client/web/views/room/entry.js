@@ -4,7 +4,7 @@ import { keep, keepInTab, recall, recallInTab } from '../../kept.js';
 import { dialEarly } from '../../net/early-sockets.js';
 import { randomHex } from '../../net/random.js';
 import { currentPath, go, linkSecret, roomCode } from '../../state/address.js';
-import { hasAccount, isAdmitted, nodes, player, rpc } from '../../state/app.js';
+import { hasAccount, isAdmitted, isGuest, nodes, player, rpc } from '../../state/app.js';
 import { countOthers } from '../../state/headcount.js';
 import { listRooms } from '../../state/rooms.js';
 import { sound } from '../../state/sound.js';
@@ -64,7 +64,11 @@ export async function entryView(context) {
   const members = nodes.person && (invite || knownRoom) ? await membersOf(code) : [];
   const role = members.find(({ person }) => person.id === nodes.person?.id)?.role;
   // A link that gives a member more rights still has to be accepted.
-  if (role && ROLES.indexOf(role) >= ROLES.indexOf(invite?.role ?? '')) return enterSilently(code);
+  if (role && ROLES.indexOf(role) >= ROLES.indexOf(invite?.role ?? '')) {
+    // A valid link begins a guest's stay anew. If that fails, the present stay goes on.
+    if (invite && isGuest()) await nodes.post('/web/accept', { invite: secret }).catch(() => {});
+    return enterSilently(code);
+  }
 
   const showLogin = async () => {
     const { loginView } = await lazy.login();
@@ -123,11 +127,12 @@ function joinView(code, secret, { invite, knownRoom, members }, logIn) {
   }
 
   const others = countOthers(invite?.members ?? 0, members, nodes.person?.id);
+  const name = nodes.person?.name ?? returningName();
   const about = [
     invite && t('You are invited.'),
     host && t('{{name}} is hosting.', { name: host }),
     others > 0 && plural(others, '{{count}} other has joined.', '{{count}} others have joined.'),
-    nodes.person && t('You are joining as {{name}}.', { name: nodes.person.name }),
+    name && t('You are joining as {{name}}.', { name }),
   ];
 
   return gate(
@@ -139,6 +144,9 @@ function joinView(code, secret, { invite, knownRoom, members }, logIn) {
     hasAccount() ? link('/', 'button plain', t('Not now')) : logIn,
   );
 }
+
+/** The name of the guest whose login this browser has, if their stay has ended. A link brings them back under it. */
+const returningName = () => (nodes.isLapsed && recall('name')) || '';
 
 /** @param {{title: string, artist: string} | null | undefined} song */
 const nowPlaying = (song) =>
@@ -182,7 +190,7 @@ function entryForm(code, secret, role) {
    * @param {string} submitter
    */
   const enter = async (values, submitter) => {
-    const name = values.name?.trim() || placeholder;
+    const name = values.name?.trim() || returningName() || placeholder;
     const listens = submitter !== 'as-remote';
     // This must come before any `await`, because a browser lets sound begin only within the tap.
     if (listens) player.listen();
@@ -215,6 +223,7 @@ function entryForm(code, secret, role) {
   return form(
     enter,
     !nodes.person &&
+      !returningName() &&
       field(t('Your name'), 'name', {
         required: false,
         maxLength: 32,

@@ -1,10 +1,17 @@
 // The links beside a room's standing one, and the invitations of new accounts: listing, making and withdrawing them.
 
 import { LINK_HOURS_MAX } from '../../state/link-terms.js';
-import { createLink, forgetWall, listInvites, standingLink, withdrawLink } from '../../state/room-links.js';
+import {
+  createLink,
+  forgetWall,
+  listAccountInvites,
+  listInvites,
+  standingLink,
+  withdrawLink,
+} from '../../state/room-links.js';
 import { visit } from '../../state/visit.js';
 import { dialog } from '../../ui/dialogs.js';
-import { button, h, iconButton, lines } from '../../ui/dom.js';
+import { button, h, iconButton, lines, section } from '../../ui/dom.js';
 import { field } from '../../ui/form.js';
 import { dateTime, ROLES } from '../../ui/format.js';
 import { ask, select } from '../../ui/forms.js';
@@ -32,12 +39,18 @@ const TITLES = {
 /** @param {number} unix */
 const until = (unix) => t('until {{time}}', { time: dateTime(unix) });
 
-/** The open invitations of new accounts. */
-export const accountInvites = () =>
+/**
+ * The section with the open invitations of new accounts. It is left out for somebody who has none, and may make none.
+ * @param {() => unknown} inviteFriend
+ */
+export const accountInvites = (inviteFriend) =>
   later(async (reload) => {
-    const invites = await listInvites(null);
+    const { invites, mayInvite } = await listAccountInvites();
+    if (!mayInvite && invites.length === 0) return null;
+
+    const create = mayInvite && button(t('Invite a friend'), inviteFriend, { id: 'invite-account' });
     const rows = invites.map((invite) => inviteRow(invite, reload));
-    return inviteList(rows, t('You have no open links.'));
+    return section(t('Invitations'), create, inviteList(rows, t('You have no open links.')));
   });
 
 export function openOtherLinks() {

@@ -201,7 +201,9 @@ impl Accounts for AccountsService {
             }
             invites.push(described);
         }
-        Ok(Response::new(wire::ListInvitesReply { invites }))
+
+        let may_invite_accounts = state.may_invite_accounts(who.actor());
+        Ok(Response::new(wire::ListInvitesReply { invites, may_invite_accounts }))
     }
 
     async fn withdraw(&self, request: Request<wire::WithdrawRequest>) -> Reply<Done> {

@@ -90,7 +90,7 @@ impl RelayService {
         HttpRoutes::default().route(paths::SOUND, get(serve)).with_state(self)
     }
 
-    /// Answers a request for a song, if the caller may use it.
+    /// Answers a request for a song, if the caller may use and hear it.
     pub async fn respond(
         &self,
         who: &Requester,
@@ -100,6 +100,8 @@ impl RelayService {
     ) -> Result<Response, ApiError> {
         let state = self.changes.read().await;
         let item = state.view().item_for(&viewer(&state, who, "")?, item)?.clone();
+        who.expect_hear_item(&item).await?;
+
         let song = item.details();
         let original = self.sources.open_sound(&state, &item).await?;
         let sound = encode(original, &song, wanted).await?;

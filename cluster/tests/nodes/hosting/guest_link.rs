@@ -1,4 +1,4 @@
-//! The terminal and the page show one guest link.
+//! The terminals of all machines and the page show one guest link.
 
 use serde_json::{Value, json};
 
@@ -57,18 +57,24 @@ fn body_of(response: &str) -> Value {
 }
 
 #[tokio::test]
-async fn replacing_the_link_ends_the_one_that_was_printed() {
-    let ann = Home::new("ann");
+async fn replacing_the_link_ends_the_one_that_every_machine_has_printed() {
+    let [ann, bob] = ["ann", "bob"].map(Home::new);
     let (_host, first) = ann.silent(&[]).await;
+    let token = ann.jam(&["cluster", "invite"]);
+    let (_friend, second) = bob.silent(&[&format!("--join={}", text(&token["token"]))]).await;
 
     let page = Page::log_in(&ann);
     wait("a standing link", async || page.has_standing_link().await.then_some(())).await;
     let printed = page.guest_link(&first["room"]).await;
-    assert!(text(&first["link"]).ends_with(text(&printed["secret"])));
+    for line in [&first, &second] {
+        assert!(text(&line["link"]).ends_with(text(&printed["secret"])));
+    }
 
     page.withdraw(&printed).await;
     let replacement = page.guest_link(&first["room"]).await;
     assert_ne!(replacement["secret"], printed["secret"]);
     let secret = text(&replacement["secret"]);
-    ann.line(|line| line["link"].as_str().is_some_and(|link| link.ends_with(secret))).await;
+    for home in [&ann, &bob] {
+        home.line(|line| line["link"].as_str().is_some_and(|link| link.ends_with(secret))).await;
+    }
 }

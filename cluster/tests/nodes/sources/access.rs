@@ -29,8 +29,11 @@ async fn counts_and_covers_follow_the_access_to_their_source() {
             Some(status.ok()?.into_inner()).filter(|status| !status.scanning)
         });
         let (status, cover) = (status.await, site.get("/web/covers/song-1?size=64", token));
-        assert_eq!(site.get("/web/sound/song-1", token)[..12], cover[..12], "as for the cover");
-        (status.items, skipped(&status).len(), cover.starts_with("HTTP/1.1 200"))
+        let has_cover = cover.starts_with("HTTP/1.1 200");
+        // A guest finds the song, and gets its sound only once it is queued.
+        let expected = if has_cover && token == guest { "HTTP/1.1 403" } else { &cover[..12] };
+        assert_eq!(&site.get("/web/sound/song-1", token)[..12], expected);
+        (status.items, skipped(&status).len(), has_cover)
     };
     assert_eq!(sees(&site.operator).await, (1, 1, true));
     assert_eq!(sees(&account).await, (1, 0, true));

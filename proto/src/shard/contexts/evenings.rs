@@ -96,6 +96,14 @@ impl evenings::Context for EveningsContext<'_> {
         self.core.mark_used(code, times);
     }
 
+    fn note_last_song(&mut self, code: &RoomCode, called_unix: i64) {
+        self.core.note_last_song(code, called_unix);
+    }
+
+    fn cancel_last_song(&mut self, code: &RoomCode, since_unix: i64) {
+        self.core.cancel_last_song(code, since_unix);
+    }
+
     fn forget_clear(&mut self, code: &RoomCode) {
         self.orders.forget_clear(code);
     }

@@ -192,6 +192,7 @@ impl Evenings {
         events.extend(cx.edit(self, code, &repeat_off, by, times).unwrap_or_default());
         events.extend(cx.rules.evenings.keep_announcements(cx, self, announcements, act));
 
+        cx.note_last_song(code, called_unix);
         self.edit_evening(cx, code, |evening| {
             evening.last_song = Some(log::StoredLastSong { called_unix, repeat });
             evening.earlier_recap = evening.recap.replace(recap);
@@ -211,6 +212,11 @@ impl Evenings {
         let Act { code, by, times } = act;
         let is_new = self.is_new_evening(code, now_unix);
         let is_over = is_new || cx.rooms[code].queue_len_at(times.audible) == 0;
+
+        // A new evening is not for the guests of the last one, unless they have come again.
+        let called_unix = self.last_song(code).map_or(now_unix, |last| last.called_unix);
+        let since_unix = if is_new { called_unix.saturating_add(BREAK_SECS) } else { called_unix };
+        cx.cancel_last_song(code, since_unix);
 
         // If the last song has not ended yet, its recap is withdrawn.
         self.edit_evening(cx, code, |evening| {

@@ -48,7 +48,7 @@ impl Core {
     }
 
     /// The provisional track of the present version of an item's file, even if it has failed.
-    fn provisional_of(&self, item: &Item) -> Option<TrackId> {
+    pub(in crate::shard) fn provisional_of(&self, item: &Item) -> Option<TrackId> {
         let is_current = |track: &TrackId| {
             self.provisional(track)
                 .is_some_and(|it| it.file_version == item.details().file_version())

@@ -3,20 +3,20 @@
 use super::EXPIRY_UNKNOWN;
 use crate::denial::Denial;
 use crate::ids::InviteId;
-use crate::people::{Context, IdentityRequest, Purpose, Request};
+use crate::people::{Actor, Context, IdentityRequest, Purpose, Request};
 use crate::shard::Shard;
 use crate::time::SharedTime;
 
 impl Shard {
     /// Checks whether a node whose wall clock reads `now_unix` should propose a request.
     ///
-    /// Unlike `apply`, this refuses an invite after its wall-clock end, and a guest who was away
-    /// for too long. It accepts a guest for whom the leader may make space.
+    /// Unlike `apply`, this refuses an invite after its wall-clock end, and a guest whose stay has
+    /// ended. It accepts a guest for whom the leader may make space.
     pub fn check_proposal(mut self, request: Request, now_unix: i64) -> Result<(), Denial> {
         if self.core.people.is_for_lapsed_guest(&request.change, now_unix) {
-            // After `LoggedOut`, a client would delete its login and its downloads.
-            return Err(Denial::InviteVoid);
+            return Err(Denial::StayEnded);
         }
+        self.check_stay(&request, now_unix)?;
 
         if let Some(invite) = request.change.used_invite()
             && !self.is_invite_open(invite, self.core.last_stamp, now_unix)
@@ -67,6 +67,12 @@ impl Shard {
         let aged = self.aged(now.max(self.core.last_stamp));
         self.core.people.invite(id).is_some_and(|invite| invite.is_open(aged))
             && self.core.people.invite_expires_unix(id).is_none_or(|end| now_unix < end)
+            && !self.has_maker_left(id, now_unix)
+    }
+
+    /// Whether somebody may make links with which people register.
+    pub fn may_invite_accounts(&self, actor: Actor) -> bool {
+        self.core.rules.accounts.may_invite_accounts(&self.core.people, &self.core.settings, actor)
     }
 
     /// Whether an invite leads to a room, to which the person who made it may still invite.

@@ -42,6 +42,12 @@ pub(in crate::shard) trait Context: Deref<Target = Core> {
     /// Postpones a room's expiry.
     fn mark_used(&mut self, code: &RoomCode, times: Times);
 
+    /// Lets the stays of the room's guests end a day after this last song.
+    fn note_last_song(&mut self, code: &RoomCode, called_unix: i64);
+
+    /// Lets the stays go on that a last song from `since_unix` on would have ended.
+    fn cancel_last_song(&mut self, code: &RoomCode, since_unix: i64);
+
     /// Makes the room's last clear final.
     fn forget_clear(&mut self, code: &RoomCode);
 

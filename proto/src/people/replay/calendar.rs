@@ -1,12 +1,10 @@
-//! Guests lose access after a span of calendar time, which also passes while every node is off.
+//! Before guests had stays, they lost access only after a long absence by the calendar.
 //!
 //! `apply` only stores dates. A node compares them with its own clock before it proposes a refresh,
 //! so a wrong date changes nothing.
 
-use super::People;
-use super::change::Change;
-use super::person::Kind;
 use crate::limits::DEVICE_IDLE_SECS_MAX;
+use crate::people::{Change, Kind, People};
 use crate::time::SharedTime;
 
 impl People {
@@ -24,7 +22,7 @@ impl People {
 
     /// Records the date on which a guest got a token, after the change was applied. A stored date
     /// never moves back, so a clock that is behind locks nobody out.
-    pub(crate) fn record_date(&mut self, change: &Change, now: SharedTime, now_unix: i64) {
+    pub(super) fn record_token(&mut self, change: &Change, now: SharedTime, now_unix: i64) {
         let device = match change {
             Change::Refresh { device, .. } => Some(*device),
             other => other.new_device().map(|device| device.id),
