@@ -17,6 +17,7 @@ mod positions;
 pub mod radio;
 mod recordings;
 mod regions;
+mod restrictions;
 mod spoken;
 mod unreachable;
 mod viewer;

@@ -1,5 +1,7 @@
 //! Marks stay on the files that they were made on, and other files stand in while those are away.
 
+mod restrictions;
+
 use std::fs;
 use std::time::{Duration, SystemTime};
 

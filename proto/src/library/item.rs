@@ -34,7 +34,12 @@ pub struct Item {
     pub used: SharedTime,
     /// Where it is available, within the regions of its source.
     pub regions: Regions,
-    pub(crate) restricted_by: Box<[SourceId]>,
+    /// The limited sources that its file has left, or that a scan believes it to come from.
+    pub(crate) earlier_sources: Box<[SourceId]>,
+    /// The sources whose missing files do not restrict it, because an operator has said so.
+    pub(crate) exempt_from: Box<[SourceId]>,
+    /// All of [`Self::restricted_by`], while a missing relative has a part in that.
+    pub(crate) derived_restrictions: Option<Box<[SourceId]>>,
     pub(crate) copy_state: CopyState,
     pub(crate) edition: u64,
     /// The places that it has left to follow its audio, the oldest first.
@@ -82,7 +87,9 @@ impl Item {
             track: None,
             used: SharedTime::default(),
             regions: Regions::default(),
-            restricted_by: Box::default(),
+            earlier_sources: Box::default(),
+            exempt_from: Box::default(),
+            derived_restrictions: None,
             copy_state: CopyState::Unchecked,
             edition: 0,
             former_places: Box::default(),

@@ -5,12 +5,6 @@ use crate::ids::TrackId;
 use crate::wire::log::v1::{CopyState, ItemDetails};
 
 impl Item {
-    /// The earlier sources of its file, whose accounts and regions still limit it. They may be
-    /// dropped or forgotten.
-    pub fn restricted_by(&self) -> &[SourceId] {
-        &self.restricted_by
-    }
-
     /// Its copy, unless the file has changed since the two were compared. If the file is missing,
     /// the copy is used in any case.
     pub fn current_track(&self) -> Option<TrackId> {
@@ -65,12 +59,6 @@ impl Library {
         let mut items = self.items().filter(|item| item.source == Some(id));
         self.source(id).is_some_and(|source| source.is_dropped && !source.is_forgotten)
             && items.all(|item| item.is_missing && item.track.is_none())
-    }
-
-    /// Whether its source, or an earlier one, limits an item to accounts or to regions.
-    pub fn is_limited(&self, item: &Item) -> bool {
-        let mut sources = item.source.iter().chain(item.restricted_by());
-        sources.any(|id| self.source(*id).is_some_and(Source::is_limited))
     }
 }
 

@@ -5,15 +5,19 @@
 //! a wrong guess costs nothing for good, and all is as before when a file returns.
 
 use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use imbl::OrdSet;
+use imbl::ordset::DiffItem;
 
 use super::{Item, ItemId, Library, Likeness};
 use crate::wire::log::v1::{self as log, ItemDetails};
 
 /// Bounds the work for a file that a collection has hundreds of times, such as a track of silence.
 const RELATIVES_MAX: usize = 16;
+/// A key that more files share than this identifies no recording, as far as restrictions go.
+const FILES_PER_KEY_MAX: usize = 64;
 /// The paths that an item remembers. The first one and the latest ones are kept.
 const PLACES_MAX: usize = 8;
 
@@ -24,10 +28,11 @@ type Pairs = OrdSet<(u32, ItemId)>;
 pub(crate) struct Recordings {
     /// The lower halves of each item's [`Likeness::keys`]. It is derived from the items.
     by_key: Pairs,
-    /// The items that were one recording until a retag or a move hid that, in both orders.
+    /// The items that were one recording until a retag or a move hid that, and those of which one
+    /// has restricted the other, in both orders.
     links: Pairs,
-    /// A missing item, and an item that has its restrictions until its file returns.
-    loans: Pairs,
+    /// Only the replaced rules in `shard/replay/library/loans.rs` fill it.
+    pub loans: Pairs,
 }
 
 /// How good a stand-in is. A greater rank is better, and the fields are compared in this order.
@@ -61,15 +66,6 @@ impl Recordings {
     pub(crate) fn link(&mut self, one: ItemId, other: ItemId) {
         self.links.insert((one.0, other));
         self.links.insert((other.0, one));
-    }
-
-    pub(crate) fn add_loan(&mut self, lender: ItemId, borrower: ItemId) {
-        self.loans.insert((lender.0, borrower));
-    }
-
-    /// Forgets who has an item's restrictions, and returns them.
-    pub(crate) fn take_loans(&mut self, lender: ItemId) -> Vec<ItemId> {
-        take_paired(&mut self.loans, lender)
     }
 
     pub(super) fn write(&self, snapshot: &mut log::LibrarySnapshot) {
@@ -155,6 +151,37 @@ impl Library {
         found
     }
 
+    /// An item and all that may hold its recording, the oldest first. Unlike [`Self::relatives`],
+    /// it errs towards more files, and is the same for each of them.
+    pub(super) fn files_of_recording(&self, id: ItemId) -> Vec<Arc<Item>> {
+        let mut found = BTreeMap::from_iter(self.items.get(&id).map(|item| (id, item)));
+        let mut unvisited = Vec::from_iter(found.values().copied());
+        while let Some(item) = unvisited.pop() {
+            for other in self.possible_relatives(item, &|id| !found.contains_key(&id)) {
+                if found.insert(other.id, other).is_none() {
+                    unvisited.push(other);
+                }
+            }
+        }
+        found.into_values().cloned().collect()
+    }
+
+    /// One or more items of each recording whose files differ from those in an earlier clone.
+    pub(super) fn recordings_changed_since(&self, earlier: &Self) -> BTreeSet<ItemId> {
+        let links = earlier.recordings.links.diff(&self.recordings.links);
+        let mut ids: BTreeSet<_> =
+            links.map(|(DiffItem::Add((_, id)) | DiffItem::Remove((_, id)))| *id).collect();
+
+        for (old, new) in self.changed_since(earlier) {
+            ids.extend(new.map(|item| item.id));
+            // A key that the item has given up may have become rare.
+            if let Some(likeness) = old.and_then(|item| item.likeness()) {
+                ids.extend(self.sharing_a_rare_key(&likeness));
+            }
+        }
+        ids
+    }
+
     /// The best of an item's relatives that `accepts` allows.
     pub(crate) fn best_relative(
         &self,
@@ -232,6 +259,28 @@ impl Library {
         for id in paired(&self.recordings.links, item.id.0).take(RELATIVES_MAX) {
             add_if(id, &|other| other.likeness().is_some_and(|it| ours.may_still_be(&it)));
         }
+    }
+
+    /// The files that may be related to `item` without a step between, if `is_new` accepts them.
+    fn possible_relatives(&self, item: &Item, is_new: &dyn Fn(ItemId) -> bool) -> Vec<&Arc<Item>> {
+        let Some(ours) = item.likeness() else { return Vec::new() };
+        let is_alike = |other: &Item| {
+            let theirs = other.likeness();
+            theirs.is_some_and(|it| ours.is_same_recording(&it) || it.is_same_recording(&ours))
+        };
+        let new_file = |id| self.items.get(&id).filter(|it| it.source.is_some() && is_new(it.id));
+
+        let linked = paired(&self.recordings.links, item.id.0).chain(self.encodings_of(item.id));
+        let sharing = self.sharing_a_rare_key(&ours).into_iter().filter_map(new_file);
+        linked.filter_map(new_file).chain(sharing.filter(|other| is_alike(other))).collect()
+    }
+
+    fn sharing_a_rare_key(&self, likeness: &Likeness) -> BTreeSet<ItemId> {
+        let holders = |key: u64| paired(&self.recordings.by_key, key as u32);
+        let keys = likeness.keys().into_iter().flatten();
+        keys.filter(|key| holders(*key).nth(FILES_PER_KEY_MAX).is_none())
+            .flat_map(holders)
+            .collect()
     }
 
     /// An item is repeated for each key that it shares.

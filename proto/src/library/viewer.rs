@@ -48,6 +48,11 @@ impl Viewer {
         self.has_access_to(source) && self.scope.limits.on_source(source).is_none()
     }
 
+    /// Whether they see an item's source, and meet the restrictions that it has from others.
+    pub fn sees_sources_of(&self, item: &Item) -> bool {
+        self.sees_source(item.source) && self.passes(item.restricted_by())
+    }
+
     /// Whether they meet the restrictions of these sources, which a song has left.
     pub fn passes(&self, sources: &[SourceId]) -> bool {
         sources.iter().all(|id| {

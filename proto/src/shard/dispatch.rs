@@ -8,6 +8,7 @@ use super::features::{
 };
 use super::rooms::RoomEditor;
 use super::{Applied, Outcome, Shard, Times, library};
+use crate::answer::Count;
 use crate::command::Rejection;
 use crate::wire::log::v1 as log;
 
@@ -16,7 +17,10 @@ type Routed<'a> = Box<dyn FnOnce(&mut Shard, Option<&log::Caller>, Times) -> App
 
 impl Shard {
     pub(super) fn change_library(&mut self, change: &log::LibraryChange, times: Times) -> Applied {
-        route(change)(self, change.caller.as_ref(), times)
+        let earlier = self.core.library.clone();
+        let applied = route(change)(self, change.caller.as_ref(), times);
+        self.core.rules.library.derive_restrictions(&mut self.core.library, &earlier);
+        applied
     }
 
     pub(super) fn change_playlists(
@@ -85,9 +89,7 @@ fn route(change: &log::LibraryChange) -> Routed<'_> {
         Kind::ChangeScrobbling(message) => answered(move |shard, proposal| {
             shard.features.scrobbling.apply(message, proposal.sender)
         }),
-        Kind::ChangeStations(message) => {
-            answered(move |shard, proposal| shard.features.stations.apply(message, proposal.sender))
-        }
+        Kind::ChangeStations(message) => route_stations(message),
 
         Kind::ChangeSchedule(message) => answered(move |shard, proposal| {
             let Shard { core, features, .. } = shard;
@@ -161,6 +163,18 @@ fn route(change: &log::LibraryChange) -> Routed<'_> {
 fn route_new_api_token(create: &log::StoredApiToken) -> Routed<'_> {
     answered(move |shard, proposal| {
         shard.core.people.create_api_token(proposal.sender.author.id(), create)
+    })
+}
+
+/// Only a node encrypts addresses, and does so for the rooms too.
+fn route_stations(change: &log::ChangeStations) -> Routed<'_> {
+    answered(move |shard, proposal| match &change.kind {
+        Some(log::change_stations::Kind::Seal(seal)) if proposal.caller.is_none() => {
+            shard.features.stations.seal(&seal.addresses);
+            shard.features.live.seal(&seal.addresses);
+            Ok(Count::of(seal.addresses.len()))
+        }
+        _ => shard.features.stations.apply(change, proposal.sender),
     })
 }
 

@@ -119,6 +119,9 @@ impl Core {
     /// Restores the library from a snapshot, and pins the tracks that its items need.
     pub(super) fn read_library(&mut self, wire: &log::LibrarySnapshot) -> Result<(), Malformed> {
         self.library = Library::from_wire(wire)?;
+        self.rules.library.derive_restrictions(&mut self.library, &Library::default());
+        self.library.revision = wire.revision;
+
         for (track, item) in self.library.copies() {
             if !self.tracks.contains_key(&track) {
                 return Err(Malformed::Missing("the track of an item"));

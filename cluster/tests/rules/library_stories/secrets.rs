@@ -21,8 +21,6 @@ pub struct Secrets {
     /// The recordings of the first scan that have never been in the attic. Later ones may get the
     /// restriction of their subfolder.
     public: BTreeSet<Recording>,
-    /// A hidden song lends its restriction to no copy.
-    pub once_hidden: BTreeSet<Recording>,
 }
 
 impl Secrets {
@@ -61,7 +59,6 @@ impl Secrets {
             at.folder.disk != Disk::Attic
                 && first.is_some_and(|first| keeps_restriction(evidence, *first, file.audio))
                 && only_file(&evidence.files, recording).is_some()
-                && !self.once_hidden.contains(&recording)
         });
         files
     }

@@ -206,7 +206,6 @@ impl Story<'_> {
         self.node.hide(&row.id).await?;
 
         self.model.evidence.hidden.push(song.recording);
-        self.model.secrets.once_hidden.insert(song.recording);
         self.checkpoints.clear();
         self.check().await
     }

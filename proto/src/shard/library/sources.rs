@@ -108,8 +108,7 @@ impl Catalog<'_> {
         for found in files {
             if found.id == ItemId(NEW_ITEM) {
                 let id = self.core.next_item_id();
-                self.core.put_item(Item { id, ..found });
-                rules.restrict_like_missing_relatives(self, id);
+                rules.add_item(self, Item { id, ..found });
             } else {
                 rules.follow_or_succeed(self, found.id, &found);
             }
@@ -239,6 +238,6 @@ pub(in crate::shard) fn scanned_item(
     let details = file.details.as_ref().ok_or(Malformed::Missing("the details"))?;
     let mut found = Item::new(ItemId(file.item), details.to_stored()?, batch.now_unix);
     found.source = Some(SourceId(batch.source));
-    found.restricted_by = batch.restricted_by.iter().copied().map(SourceId).collect();
+    found.earlier_sources = batch.restricted_by.iter().copied().map(SourceId).collect();
     Ok(found)
 }

@@ -109,8 +109,9 @@ impl View<'_> {
             Some(person) => person.uploads.contains(&track),
             None => {
                 let viewer = self.viewer(None, sender.operates, None);
+                let mut items = self.core.library.items_of(track);
                 !self.core.people.is_uploaded(track)
-                    && self.core.library.items_of(track).all(|item| viewer.sees_source(item.source))
+                    && items.all(|item| self.rules.library.sees_sources_of(&viewer, item))
             }
         };
         if !is_own {

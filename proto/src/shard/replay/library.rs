@@ -1,10 +1,12 @@
 //! The replaced rules of scans, sources and stand-ins.
 
+pub(super) mod loans;
+
 use std::sync::Arc;
 
 use crate::command::Rejection;
 use crate::event::Entry;
-use crate::library::{Item, ItemId, Library, Source, SourceId};
+use crate::library::{Item, ItemId, Library, Source, SourceId, Viewer};
 use crate::replay::rules;
 use crate::shard::contexts::CoreEditor;
 use crate::shard::library::{Catalog, sources};
@@ -25,10 +27,12 @@ rules! {
         _ => catalog.arrivals_from_copied(batch),
     }
 
-    /// An item got whichever file a scan had matched to it.
+    /// An item got whichever file a scan had matched to it. Later, it lent its restrictions to a
+    /// successor, and took them back when its file returned.
     fn follow_or_succeed(catalog: &mut Catalog<'_>, id: ItemId, found: &Item) {
         ..HOUSEHOLD => take_over_file(catalog, id, found),
         ..RECORDINGS => catalog.follow_file(id, found),
+        ..PRIVATE => loans::follow_or_succeed(catalog, id, found),
         _ => catalog.follow_or_succeed(id, found),
     }
 
@@ -62,10 +66,11 @@ rules! {
         _ => catalog.anchor_marks_of(items),
     }
 
-    /// A missing item lent its restrictions to no other.
+    /// For some levels, a missing item lent its restrictions to its newer relatives.
     fn lose_file(catalog: &mut Catalog<'_>, id: ItemId) {
-        ..RECORDINGS => catalog.core.edit_item(id, |item| item.is_missing = true),
-        _ => catalog.lose_file(id),
+        ..RECORDINGS => mark_missing(catalog, id),
+        ..PRIVATE => loans::lose_file(catalog, id),
+        _ => mark_missing(catalog, id),
     }
 
     /// No item had a successor.
@@ -90,10 +95,22 @@ rules! {
         _ => library.best_relative(item, accepts),
     }
 
-    /// A file that arrived after its relative had gone missing stayed unrestricted.
-    fn restrict_like_missing_relatives(catalog: &mut Catalog<'_>, id: ItemId) {
-        ..LATE_ARRIVALS => (),
-        _ => catalog.restrict_like_missing_relatives(id),
+    /// A new item borrowed the restrictions of its missing relatives.
+    fn add_item(catalog: &mut Catalog<'_>, item: Item) {
+        ..PRIVATE => loans::add_item(catalog, item),
+        _ => catalog.core.put_item(item),
+    }
+
+    /// All of an item's restrictions were stored.
+    fn derive_restrictions(library: &mut Library, earlier: &Library) {
+        ..PRIVATE => (),
+        _ => library.derive_restrictions(earlier),
+    }
+
+    /// Somebody without a login could share a song that another source restricted.
+    fn sees_sources_of(viewer: &Viewer, item: &Item) -> bool {
+        ..PRIVATE => viewer.sees_source(item.source),
+        _ => viewer.sees_sources_of(item),
     }
 
     /// A successor stood in only if its names showed that it was related.
@@ -104,7 +121,11 @@ rules! {
 }
 
 fn without_restrictions(item: Item) -> Item {
-    Item { restricted_by: Default::default(), ..item }
+    Item { earlier_sources: Default::default(), ..item }
+}
+
+fn mark_missing(catalog: &mut Catalog<'_>, id: ItemId) {
+    catalog.core.edit_item(id, |item| item.is_missing = true);
 }
 
 /// Updates an item with its file. The item keeps its copy unless the fingerprint differs.

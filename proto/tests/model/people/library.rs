@@ -7,6 +7,7 @@ mod episodes;
 mod moves;
 mod party;
 mod radio;
+mod restrictions;
 
 use jam_proto::command::Command;
 use jam_proto::error_code::ErrorCode;

@@ -79,7 +79,8 @@ impl Arrivals {
                 continue;
             }
 
-            for id in item.restricted_by().iter().filter(|id| **id != to) {
+            // What a missing file adds must end with its return, so no new song may keep that.
+            for id in item.earlier_sources().iter().filter(|id| **id != to) {
                 found.kept.entry(item.details().fingerprint()).or_default().insert(*id);
             }
 

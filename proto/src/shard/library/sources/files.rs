@@ -74,12 +74,12 @@ impl Catalog<'_> {
     }
 
     /// Returns an item unless it is an upload.
-    pub(super) fn item_with_source(&self, id: ItemId) -> Option<Arc<Item>> {
+    pub(in crate::shard) fn item_with_source(&self, id: ItemId) -> Option<Arc<Item>> {
         self.core.library.item(id).filter(|item| item.source.is_some()).cloned()
     }
 
     /// As [`Self::with_file`], for a file at another place.
-    pub(super) fn with_moved_file(&self, old: &Item, found: &Item) -> Item {
+    pub(in crate::shard) fn with_moved_file(&self, old: &Item, found: &Item) -> Item {
         self.with_file(old, found, true)
     }
 
@@ -101,7 +101,7 @@ impl Catalog<'_> {
         // The restrictions of earlier sources stay with the song.
         let left_source =
             old.source.filter(|from| self.restriction_outlasts_move(*from, found.source));
-        let earlier = old.restricted_by().iter().chain(found.restricted_by()).chain(&left_source);
+        let earlier = old.earlier_sources.iter().chain(&found.earlier_sources).chain(&left_source);
         let earlier: BTreeSet<_> = earlier.filter(|id| Some(**id) != found.source).collect();
 
         Item {
@@ -111,7 +111,7 @@ impl Catalog<'_> {
             is_explicit: found.is_explicit,
             track: if is_same_sound { old.track } else { None },
             copy_state,
-            restricted_by: earlier.into_iter().copied().collect(),
+            earlier_sources: earlier.into_iter().copied().collect(),
             ..old.clone()
         }
     }

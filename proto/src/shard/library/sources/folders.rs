@@ -157,14 +157,19 @@ impl Catalog<'_> {
         }
     }
 
-    /// Lifts the restrictions that the songs of a source carry from their earlier sources. Answers
-    /// with the number of those songs.
+    /// Lifts the restrictions that the songs of a source have from other sources. Answers with the
+    /// number of those songs.
     fn unrestrict_moved(&mut self, source: SourceId) -> Count {
         let items = self.core.library.items().filter(|item| item.source == Some(source));
         let moved: Vec<_> =
             items.filter(|item| !item.restricted_by().is_empty()).map(|item| item.id).collect();
         for id in &moved {
-            self.core.edit_item(*id, |item| item.restricted_by = Box::default());
+            self.core.edit_item(*id, |item| {
+                let derived = item.derived_restrictions.iter().flatten();
+                let exempt = BTreeSet::from_iter(derived.chain(&item.exempt_from).copied());
+                item.exempt_from = exempt.into_iter().collect();
+                item.earlier_sources = Box::default();
+            });
         }
         Count::of(moved.len())
     }

@@ -25,7 +25,7 @@ const EXTRA_SONG_CLASS: u32 = 1;
 pub(super) struct Access {
     source: Option<SourceId>,
     regions: Regions,
-    /// The earlier sources of its file, whose restrictions still apply.
+    /// The other sources whose restrictions apply.
     restricted_by: Vec<SourceId>,
 }
 
