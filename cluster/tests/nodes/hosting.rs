@@ -2,6 +2,7 @@
 
 mod adding;
 mod addresses;
+mod closed;
 mod first_party;
 mod guest_link;
 pub mod host;
@@ -10,6 +11,7 @@ mod logind;
 mod machines;
 mod offer;
 mod recovering;
+mod removal;
 mod restoring;
 mod resuming;
 

@@ -92,7 +92,9 @@ pub enum ClusterVerb {
         address: Address,
     },
     /// Remove a node permanently, if a majority of the others answers and no song would be lost
-    #[command(after_help = "Examples:\n  jam cluster remove 4\n  jam cluster remove bob")]
+    #[command(
+        after_help = "Examples:\n  jam cluster remove 4\n  jam cluster remove bob\n\nThe node knew all app passwords and stored links to rooms, so those end."
+    )]
     Remove {
         /// Its id or its name, as in `jam cluster status`
         #[arg(value_parser = id_or_name)]
@@ -180,9 +182,10 @@ pub enum ClusterVerb {
         after_help = "Examples:\n  jam cluster certs --out certs --cluster-name home --nodes 1=host1,2=host2,3=host3\n  jam cluster certs --out certs --nodes 4=host4,4=10.0.0.4\n  jam cluster certs --out certs --renew"
     )]
     Certs(CertsArgs),
-    /// Print a token with which one more machine joins and gains full control
+    /// Print a token with which a machine that you trust joins; it stores all data and gains full
+    /// control
     #[command(
-        after_help = "Examples:\n  jam cluster invite\n  jam cluster invite --for 2h\n  jam cluster invite --account bob"
+        after_help = "Examples:\n  jam cluster invite\n  jam cluster invite --for 2h\n  jam cluster invite --account bob\n\nA friend's laptop needs only an account, from `jam people invite`."
     )]
     Invite {
         /// How long the token is valid, 24h at most

@@ -15,8 +15,9 @@ use serde_json::json;
 
 use super::party;
 
-const WARNING: &str = "the machine that uses this token gains full control of the cluster, including all songs and accounts; \
-                       give it only to a machine that you trust";
+const WARNING: &str = "the machine that uses this token gains full control of the cluster, and stores everything: all songs, \
+                       private playlists, password hashes and keys. Give it only to a machine that you trust. A friend's laptop \
+                       plays along and shares songs without that, with an account from `jam people invite`";
 /// Each node obeys only its own flag, and whichever node leads fetches the stations.
 const FETCH_ADVICE: &str = "If you use --allow-fetch, add it there too, or those stations go silent when that machine leads.";
 
@@ -57,7 +58,7 @@ pub(crate) async fn run(
     let lasts = humantime::format_duration(lifetime);
     output.show(
         || json!({"token": token, "expires_unix": reply.expires_unix, "address": reply.address, "room": room.as_ref().map(RoomCode::as_str), "account": account.map(|account| &account.name), "warning": WARNING}),
-        || format!("Run this on one other machine within {lasts}:\n\n  jam host --join {word}\n\nOn a server without speakers, write `jamd` instead of `jam host`.\nFor an edge, which serves listeners and never votes, write `jamd --edge`.\n{FETCH_ADVICE}"),
+        || format!("Run this on one other machine within {lasts}:\n\n  jam host --join {word}\n\nIf that machine is your own, add --own, so that it keeps its data after a removal.\nOn a server without speakers, write `jamd` instead of `jam host`.\nFor an edge, which serves listeners and never votes, write `jamd --edge`.\n{FETCH_ADVICE}"),
     );
 
     if room.is_none() && reply.room.is_empty() {

@@ -11,6 +11,7 @@ use jam_listener::options::Options;
 use jam_listener::print::output::Output;
 use jam_listener::print::text::{clean, count};
 use jam_proto::error_code::ErrorCode;
+use jam_proto::level::FeatureLevel;
 use jam_proto::node_id;
 use jam_proto::wire::v1::{AddRequest, DrainRequest, MoveRequest, PromoteRequest, RemoveRequest};
 use serde_json::json;
@@ -142,7 +143,8 @@ async fn effects_on_accounts(cluster: &mut ClusterConnection, node: u64) -> Opti
         );
     }
     Some(
-        "Its links end and its account is locked, until a machine joins by `jam cluster invite --account NAME`",
+        "Its links end and its account is locked, until a machine joins by `jam cluster invite --account NAME`. If it is a \
+         friend's, it deletes the party's data when it hears of this",
     )
 }
 
@@ -203,6 +205,9 @@ async fn remove(
     }
     if let Some(effects) = effects {
         message += &format!(". {effects}");
+    }
+    if FeatureLevel(cluster.status().level) >= FeatureLevel::PRIVATE {
+        message += ". The app passwords and the links to rooms that it knew have ended";
     }
     if reply.lacking > 0 {
         message +=

@@ -11,7 +11,7 @@ use jam_proto::wire::v1::{
 };
 
 /// The node id of the machine that founded a cluster.
-pub(super) const FOUNDER: u64 = 1;
+pub(crate) const FOUNDER: u64 = 1;
 
 /// The data that `jam cluster status` shows and `jam cluster check` examines.
 #[derive(Clone, Debug, Default)]

@@ -9,7 +9,7 @@ use std::convert::Infallible;
 use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, UNIX_EPOCH};
 
 use jam_backup::{State, Writer};
@@ -31,7 +31,7 @@ use super::feed_keys;
 use super::folder::{BACKUPS, BACKUPS_KEPT, NODE, unusable};
 use super::second_folder::{self, Copier};
 use super::{banner, overdue_backups, quorum, swap};
-use crate::cluster::backup::attachments::{songs_of, subscriptions_of};
+use crate::cluster::backup::attachments::{cluster_name, songs_of, subscriptions_of};
 use crate::cluster::download;
 
 /// The music starts first.
@@ -167,6 +167,11 @@ pub(super) async fn write_latest(admin: Options, copier: Arc<Copier>) -> Result<
     write(&admin, &copier.data, &backups.latest(), None).await.map(drop)
 }
 
+/// Waits until no backup is being written, and keeps it that way. This blocks.
+pub(super) fn lock_writing() -> MutexGuard<'static, ()> {
+    WRITING.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
 /// The date in UTC, such as `2026-12-25`.
 pub(super) fn day(unix: i64) -> String {
     let time = UNIX_EPOCH + Duration::from_secs(unix.clamp(0, u32::MAX.into()).unsigned_abs());
@@ -175,7 +180,7 @@ pub(super) fn day(unix: i64) -> String {
 
 impl Backups {
     fn new(data: &Path, cluster: &[u8]) -> Self {
-        let cluster = format!("{:.8}", hex::encode(cluster));
+        let cluster = cluster_name(cluster);
         Self { data: data.to_owned(), suffix: format!("-{cluster}.jam"), cluster }
     }
 
@@ -257,7 +262,7 @@ async fn write(
     let file = file.to_owned();
 
     on_thread(move || {
-        let _writing = WRITING.lock().unwrap_or_else(PoisonError::into_inner);
+        let _writing = lock_writing();
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
         let fetch = async {
             let mut cluster = admin.find_for_operator().await?;
@@ -266,7 +271,7 @@ async fn write(
         let state = runtime.map_err(cannot_run)?.block_on(fetch)?;
 
         let mut subscriptions = Subscriptions::of(&admin, &state.shard)?;
-        if state.shard.subscriptions().all().next().is_some() {
+        if state.shard.address_keys().next().is_some() {
             subscriptions.feed_keys = feed_keys::read(&data.join(NODE))?;
         }
 

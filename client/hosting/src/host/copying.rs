@@ -53,6 +53,12 @@ impl Survey {
             return Some(if self.has_enabled(source) { Step::Enable } else { Step::Report });
         }
 
+        // A machine that never hears of its removal keeps its copies, so only an operator sends it
+        // restricted songs in advance.
+        if source.restricted {
+            return None;
+        }
+
         // Otherwise the founder would mistake a friend's change for the setting from before the
         // party.
         let is_on_personal_machine = self
@@ -228,6 +234,16 @@ mod tests {
         assert_eq!(steps(&bob), [None, Some(Step::Enable)]);
         bob.party.machines[0].is_personal = false;
         assert_eq!(steps(&bob), [Some(Step::Enable), Some(Step::Enable)]);
+    }
+
+    #[test]
+    fn a_restricted_folder_is_copied_in_advance_only_if_an_operator_says_so() {
+        let mut ann = survey(1, &[("New", 1, false), ("Earlier", 1, false), ("Chosen", 1, true)]);
+        ann.state.copying.suspended.insert("Earlier".to_owned());
+        for source in &mut ann.sources {
+            source.restricted = true;
+        }
+        assert_eq!(steps(&ann), [None, None, Some(Step::Report)]);
     }
 
     #[test]

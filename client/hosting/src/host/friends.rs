@@ -10,7 +10,7 @@ use serde_json::json;
 use tokio::time::timeout;
 
 use super::folder::Folder;
-use super::{banner, copying, quorum};
+use super::{banner, copying, ownership, quorum};
 
 /// Enough polls for a new machine's sources to appear, and for a stall of the Wi-Fi to pass.
 const SETTLE_POLLS: u8 = 5;
@@ -34,6 +34,8 @@ impl Presence {
         folder: &Folder,
         nodes: usize,
     ) -> Result<(), Failure> {
+        announce_ownership(admin, folder).await?;
+
         self.note(nodes, folder.state().music.len());
         match self.polls_left {
             0 => return Ok(()),
@@ -56,6 +58,21 @@ impl Presence {
         self.nodes = nodes;
         self.folders = folders;
     }
+}
+
+/// Tells the user of a friend's machine, once, what a removal will do.
+async fn announce_ownership(admin: &Options, folder: &Folder) -> Result<(), Failure> {
+    let Some(mut membership) = ownership::as_friend(&folder.state()) else { return Ok(()) };
+    if membership.is_announced {
+        return Ok(());
+    }
+
+    let text = "This machine counts as a friend's, so it deletes the party's data if it is removed. \
+                If it belongs to the host, start it once with --own.";
+    membership.is_announced = true;
+    folder.update(|state| state.ownership.as_friend = Some(membership))?;
+    banner::event(admin, "friends_machine", text, json!({})).await;
+    Ok(())
 }
 
 async fn end_if_alone(admin: &Options, folder: &Folder) -> Result<(), Failure> {
@@ -111,7 +128,7 @@ fn reminder(now: &ShowFailoverReply) -> Option<String> {
         format!(
             "These machines still hold the party's data, with its accounts and copied songs, and have an operator's rights. \
              To remove one, run its command while Jam runs here:{lines}\n\
-             A removal ends the rights. Only the machine's owner can delete the data."
+             A removal ends the rights, and a friend's machine deletes the data when it hears of it."
         )
     })
 }

@@ -5,7 +5,7 @@ use std::ffi::OsString;
 use std::fs::{self, File};
 use std::future::pending;
 use std::io::{self, BufRead, BufReader, ErrorKind, Write};
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, TcpListener};
+use std::net::{SocketAddr, TcpListener};
 use std::path::{Path, PathBuf};
 use std::process::{Child, ChildStdin, ChildStdout, Command, ExitStatus, Stdio};
 use std::sync::Arc;
@@ -22,6 +22,7 @@ use tokio::time::{sleep, timeout};
 
 use super::args::HostArgs;
 use super::folder::{Folder, repair_steps, unusable};
+use super::listen;
 use super::sources::Sources;
 
 pub(super) const LOG: &str = "jamd.log";
@@ -43,6 +44,14 @@ const REMOVED: &str = "this machine was removed from the party; to join again, a
 
 /// Begins the line that adds music folders to the node, and the line with its answer.
 const ADD_MUSIC: &str = "add-music ";
+
+/// Why a node has stopped.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Exit {
+    /// A member of its cluster has told it that it was removed.
+    Removed,
+    Other,
+}
 
 /// The node stops when its standard input closes, so it never outlives this process.
 pub(super) struct Node {
@@ -122,7 +131,7 @@ impl Node {
         let why = self.last_error(status);
         let message = match status.code().and_then(|code| u8::try_from(code).ok()) {
             Some(USAGE_EXIT_CODE) => return Failure::Usage(why),
-            Some(REMOVED_EXIT_CODE) => REMOVED.to_owned(),
+            Some(REMOVED_EXIT_CODE) => return removed(),
             Some(DATA_LOST_EXIT_CODE) => {
                 // The sentences after the first have the steps for people who run `jamd` directly.
                 let cause = why.split(". ").next().unwrap_or_default();
@@ -147,13 +156,22 @@ impl Node {
     }
 
     /// Closes the node's standard input, and kills it if it does not exit in time.
-    pub async fn stop(mut self) {
+    pub async fn stop(mut self) -> Exit {
         self.input = None;
         if timeout(STOP_TIMEOUT, self.exited()).await.is_err() {
             // These fail only if it has just ended.
             let _ = self.child.kill().and_then(|()| self.child.wait());
         }
+
+        match self.child.try_wait() {
+            Ok(Some(status)) if status.code() == Some(REMOVED_EXIT_CODE.into()) => Exit::Removed,
+            _ => Exit::Other,
+        }
     }
+}
+
+pub(super) fn removed() -> Failure {
+    Failure::refused(ErrorCode::Local, REMOVED)
 }
 
 /// The node's standard input and output. No other process can reach them.
@@ -187,15 +205,9 @@ impl MusicPipe {
     }
 }
 
-/// The user's options, with this node in place of any cluster that they name. Loopback keeps
-/// working when the LAN address changes.
+/// The user's options, with this node in place of any cluster that they name.
 pub(super) fn options(typed: &Options, listen: SocketAddr) -> Result<Options, Failure> {
-    let ip = match listen.ip() {
-        ip if !ip.is_unspecified() => ip,
-        IpAddr::V4(_) => Ipv4Addr::LOCALHOST.into(),
-        IpAddr::V6(_) => Ipv6Addr::LOCALHOST.into(),
-    };
-    let server = format!("http://{}", SocketAddr::new(ip, listen.port()));
+    let server = format!("http://{}", listen::local_address(listen));
     let server = server.parse::<Servers>().map_err(|why| Failure::Usage(why.to_string()))?;
     Ok(Options {
         servers: vec![server],

@@ -8,6 +8,7 @@ use jam_proto::wire::v1::{LogOutRequest, MeRequest, RecordHostingRequest};
 
 use super::account::DEVICE;
 use super::folder::Folder;
+use super::ownership;
 
 pub(super) async fn commit(
     admin: &Options,
@@ -16,13 +17,19 @@ pub(super) async fn commit(
 ) -> Result<(), Failure> {
     let mut cluster = admin.find_for_operator().await?;
     let state = folder.state();
-    let request =
-        RecordHostingRequest { device: state.device, has_taken_over: state.has_taken_over };
+    let request = RecordHostingRequest {
+        device: state.device,
+        has_taken_over: state.has_taken_over,
+        // Without a user name, the account's name decides.
+        user: admin.user().unwrap_or_default(),
+    };
     let asked = cluster.ask("the record of the party", async |node, _| {
         node.machines().record_hosting(request.clone()).await
     });
-    let is_host = asked.await?.is_host;
+    let reply = asked.await?;
+    ownership::record(folder, cluster.id(), reply.owner())?;
 
+    let is_host = reply.is_host;
     if !state.is_joined || state.replaces_founder == is_host {
         return Ok(());
     }

@@ -23,12 +23,14 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// one's own that `--data` names is never set aside: the node refuses that token.
 pub(super) fn is_other_cluster(folder: &Folder, args: &HostArgs) -> bool {
     let Some(token) = &args.join else { return false };
-    let is_joined = folder.state().is_joined;
+    let State { is_joined, ownership, .. } = folder.state();
+    let is_former_cluster =
+        ownership.as_friend.is_some_and(|before| token.contains(&before.ca_fingerprint));
     match node_file::read(&folder.node()) {
         Some(saved) if token.contains(&saved.ca_fingerprint) => false,
         Some(saved) if saved.id.is_some() => is_joined || args.data.is_none(),
-        // The node's data is gone, so nothing says which cluster the remembered folders were for.
-        _ => is_joined,
+        // The node's data is gone, so the remembered folders may have been for any cluster.
+        _ => is_joined && !is_former_cluster,
     }
 }
 
@@ -174,9 +176,10 @@ pub(super) async fn run(typed: &Options, args: &HostArgs, folder: &Folder) -> Re
         }
     };
     tokio::select! {
-        () = enrolled => node.stop().await,
+        () = enrolled => {}
         failure = node.exited() => return swap::finish(folder).and(Err(failure)),
     }
+    node.stop().await;
 
     let before = folder.state();
     let had_sources = !before.music.is_empty() || before.subsonic.is_some();

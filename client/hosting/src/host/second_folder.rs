@@ -124,6 +124,15 @@ impl Copier {
         on_thread(move || copier.copy()).boxed_local()
     }
 
+    /// Runs `work` on the second folder, if there is one, while no copy runs. This blocks.
+    pub fn with_second_folder(&self, work: impl FnOnce(&Path)) -> Result<(), Failure> {
+        let _copying = self.copying.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(root) = SecondFolder::read(&self.data)?.folder {
+            work(&root);
+        }
+        Ok(())
+    }
+
     pub async fn warn_of_password(&self, options: &Options) {
         if self.has_exposed_password.swap(false, Ordering::Relaxed) {
             let text = "The copies in the second folder are not encrypted, and hold the password \

@@ -7,6 +7,7 @@ mod invite;
 pub mod issuer;
 mod maker;
 mod own_key;
+mod owner;
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -24,6 +24,11 @@ use super::listing;
 
 pub(crate) const SHARED_SONGS: &str = "shared.uploads";
 
+/// What the names of backups have of a cluster's id.
+pub(crate) fn cluster_name(id: &[u8]) -> String {
+    format!("{:.8}", hex::encode(id))
+}
+
 pub(crate) fn songs_of(backup: &Path) -> PathBuf {
     plain_name(backup).with_extension("uploads")
 }

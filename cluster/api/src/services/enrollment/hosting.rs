@@ -9,7 +9,7 @@ use jam_proto::wire::v1::{FreeAccount, RecordHostingReply, RecordHostingRequest}
 use jam_trust::FOUNDER;
 use tonic::Status;
 
-use super::{EnrollmentService, LOG_TIMEOUT, invalid};
+use super::{EnrollmentService, LOG_TIMEOUT, invalid, owner};
 
 impl EnrollmentService {
     /// Commits what `jam host` has told this node, unless the log has it.
@@ -21,8 +21,10 @@ impl EnrollmentService {
 
         let hosted = self.issuer()?.hosted().await?;
         let hosted = hosted.ok_or_else(|| invalid("`jam host` does not run this node"))?;
+        let node = group.node_id();
+        let person = PersonId::from_wire(&hosted.person).ok();
         let hosting = Hosting {
-            node: group.node_id(),
+            node,
             person: hosted.person,
             device: request.device,
             room: hosted.room,
@@ -35,7 +37,13 @@ impl EnrollmentService {
             forwarder.propose(Op::SetHosting(hosting), LOG_TIMEOUT).await?;
             forwarder.catch_up(LOG_TIMEOUT).await?;
         }
-        Ok(RecordHostingReply { is_host: group.read(Shard::host_machine) == Some(group.node_id()) })
+
+        let owner =
+            group.read(|shard| Some(owner::of_machine(shard, node, person?, &request.user)));
+        Ok(RecordHostingReply {
+            is_host: group.read(Shard::host_machine) == Some(node),
+            owner: owner.unwrap_or_default().into(),
+        })
     }
 }
 
