@@ -38,12 +38,19 @@ export function effectsOfForgetting({ items, missing, copied, set_aside: setAsid
  * @param {Setup} installation That of any node, if it is known.
  */
 export function effectsOfRemoval({ node, is_hosts: isHosts }, installation) {
-  const always = t('Jam stops on that machine. Of its music folders, only the songs that were copied still play.');
+  const always = paragraph(
+    t('Jam stops on that machine. Of its music folders, only the songs that were copied still play.'),
+    t('That machine knew the keys, so guests need new links, and Subsonic apps must be set up again.'),
+  );
   if (installation?.setup === 'manual') return always;
 
   if (node !== FOUNDER && !isHosts) {
     const command = 'jam host --join';
-    return paragraph(always, t('If it came by “{{command}}”, its links end and its account is locked.', { command }));
+    return paragraph(
+      always,
+      t('If it came by “{{command}}”, its links end and its account is locked.', { command }),
+      t('A friend’s machine deletes the party’s data when it hears of this.'),
+    );
   }
 
   return paragraph(always, t('If somebody else has it now, change the host’s password.'));

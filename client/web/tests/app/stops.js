@@ -189,6 +189,7 @@ export const accountStops = () => ({
   'link-device': '/link',
   nodes: '/server',
   'add-machine': ['/server', '#add-machine'],
+  'invite-laptop': ['/server', '#add-machine', '#invite-laptop'],
   backup: ['/server', '#download-backup'],
   server: '/server/library',
   'add-folder': ['/server/library', '#add-folder'],

@@ -1,20 +1,24 @@
-// Adding a machine to the cluster: with a join token, or by manual steps if the cluster has no tokens.
+// Adding a machine. A friend's laptop gets an account. A trusted machine becomes a member of the cluster: with a join
+// token, or by manual steps if the cluster has no tokens.
 
 import { createJoinToken } from '../../net/operator.js';
 import { nodes } from '../../state/app.js';
 import { isLoopback } from '../../state/links.js';
 import { quote } from '../../state/server.js';
 import { dialog } from '../../ui/dialogs.js';
-import { fill, h } from '../../ui/dom.js';
+import { button, fill, h } from '../../ui/dom.js';
 import { form } from '../../ui/form.js';
 import { duration } from '../../ui/format.js';
 import { select } from '../../ui/forms.js';
 import { paragraph, parts, t } from '../../ui/language.js';
+import { attempt } from '../../ui/overlays.js';
 import { later } from '../../ui/states.js';
+import { friendsLaptopSteps } from './friends-laptop.js';
 import { caution, snippet } from './parts.js';
 
 const PROGRAMS = {
-  'jam host': t('A computer that also plays the music'),
+  'jam host --own': t('Your own computer, which also plays the music'),
+  'jam host': t('The computer of somebody you trust'),
   jamd: t('A server without speakers'),
   'jamd --edge': t('An edge, which only serves listeners'),
 };
@@ -23,19 +27,34 @@ const PROGRAMS = {
 export function addMachine(ids) {
   const body = later(async () => {
     const { setup, host } = await nodes.post('/web/installation', {});
-    if (setup === 'manual') return manualSteps(ids);
+    const inviteFriend = () => attempt(async () => fill(body, await friendsLaptopSteps()));
+    const showCommand = async (/** @type {string} */ program) => fill(body, await joinSteps(program));
 
-    const warning = t('A machine that joins gains full control, including all songs and accounts.');
-    const exposure = t('This connection is not encrypted, so use a network that you trust.');
-    return form(
-      async ({ program }) => fill(body, await joinSteps(program)),
-      h('p', '', t('With three machines, the music goes on when any one of them stops. Edges do not count.')),
-      h('label', 'field', t('The new machine is'), select(PROGRAMS, host ? 'jam host' : 'jamd', { name: 'program' })),
-      caution(isSecureContext ? warning : paragraph(warning, exposure)),
-      h('button', { className: 'primary', id: 'submit' }, t('Create the command')),
-    );
+    return [
+      h('h3', '', t('A friend’s laptop')),
+      h('p', '', t('With an ordinary account, it plays along and shares songs. It gets only what its user may see.')),
+      button(t('Invite a friend'), inviteFriend, { className: 'primary', id: 'invite-laptop' }),
+      h('h3', '', t('A machine that you trust')),
+      ...(setup === 'manual' ? manualSteps(ids) : [memberForm(host ? 'jam host' : 'jamd', showCommand)]),
+    ];
   });
   dialog(t('Add a machine'), () => body);
+}
+
+/**
+ * @param {string} suggested The program that is selected at first.
+ * @param {(program: string) => Promise<unknown>} choose
+ */
+function memberForm(suggested, choose) {
+  const warning = t('It gains full control, and stores everything: all songs, private playlists and password hashes.');
+  const exposure = t('This connection is not encrypted, so use a network that you trust.');
+  return form(
+    ({ program }) => choose(program),
+    h('p', '', t('With three machines, the music goes on when any one of them stops. Edges do not count.')),
+    h('label', 'field', t('The new machine is'), select(PROGRAMS, suggested, { name: 'program' })),
+    caution(isSecureContext ? warning : paragraph(warning, exposure)),
+    h('button', { id: 'submit' }, t('Create the command')),
+  );
 }
 
 /** @param {string} program */
@@ -64,7 +83,7 @@ async function joinSteps(program) {
   show('');
 
   return [
-    program === 'jam host' && accountChoice(accounts, show),
+    program.startsWith('jam host') && accountChoice(accounts, show),
     command,
     h('p', 'quiet', terms),
     h('p', 'quiet', fetchHint),

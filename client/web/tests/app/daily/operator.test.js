@@ -280,6 +280,13 @@ test('the download restores the account and the upload', async () => {
   await ann.says('#backups', 'There is no backup yet');
 });
 
+test('a friend’s laptop is invited to an account, with the commands to share songs', async () => {
+  await ann.tap('#add-machine');
+  await ann.tap('#invite-laptop');
+  assert.match(await firstSnippet(), /^jam register --invite '.*\/jam\/register#[0-9a-f]{32}'\njam library add /);
+  await ann.tap('#close-dialog');
+});
+
 test('machines join by the commands of the page, which then says what the cluster survives', async () => {
   let last;
   for (const name of ['attic', 'shed']) {
