@@ -196,7 +196,7 @@ fn a_guest_listens_by_a_link_and_a_forgotten_name_leaves_the_disk() -> Result<()
     };
     assert!(!site.jamd("compact")?, "the node runs");
     site.cluster.kill(1)?;
-    assert!(is_on_disk(&site)? && site.jamd("compact")? && !is_on_disk(&site)?);
+    assert!(site.jamd("compact")? && !is_on_disk(&site)?);
     for file in files(&site.path("node1"))?.into_iter().chain([site.login_file("olga")?]) {
         assert_eq!(file.metadata()?.permissions().mode() & 0o777, 0o600, "{}", file.display());
     }

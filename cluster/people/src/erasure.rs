@@ -1,8 +1,5 @@
-//! Removes the names of deleted people, and erased playlists, from the snapshot and the log.
-//!
-//! Nothing is stored about what has been erased, because the log shows it. A removal after the last
-//! snapshot is applied again at each start, and so becomes due again. An earlier one is not in the
-//! snapshot, so only the log entries before that need to be purged.
+//! Decides when erased data leaves the node's files: soon after somebody has asked for the erasure,
+//! within a day after any other, and in any case at the next start.
 
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -15,7 +12,9 @@ use jam_proto::shard::Shard;
 use jam_proto::time::{Flicks, SharedTime};
 use jam_proto::wire::log::v1::log_entry::Op;
 use jam_proto::wire::log::v1::people_change::Kind;
-use jam_proto::wire::log::v1::{LogBatch, LogEntry};
+use jam_proto::wire::log::v1::{
+    LogBatch, LogEntry, change_stations, library_change, playlist_change,
+};
 use prost::Message;
 use tokio::time::sleep;
 
@@ -25,6 +24,7 @@ const PAUSE_AFTER_ERASURE: Duration = Duration::from_secs(600);
 /// How long a removal that nobody asked for waits, by the log's timestamps. An idle leader commits
 /// one every hour, so the erasure follows within a day, and at a time when the disk is awake.
 const EXPIRY_DELAY: Flicks = Flicks::from_secs(23 * 3600);
+const BACKUP_CHECK_INTERVAL: Duration = Duration::from_secs(3600);
 
 /// Follows the removals that this node applies. It must observe the log from the node's start on.
 #[derive(Default)]
@@ -34,22 +34,10 @@ pub struct Erasure {
 
 #[derive(Default)]
 struct Progress {
-    removals: Removals,
+    /// The last value of [`Shard::erasures`].
+    count: u64,
     /// The timestamp of the log from which an erasure is due.
     due: Option<SharedTime>,
-}
-
-/// How many people and playlists have been removed since the cluster was founded.
-#[derive(Clone, Copy, Default, PartialEq, Eq)]
-struct Removals {
-    people: u64,
-    playlists: u64,
-}
-
-impl Removals {
-    fn of(state: &Shard) -> Self {
-        Self { people: state.people().forgotten(), playlists: state.playlists().trash().erasures() }
-    }
 }
 
 impl Progress {
@@ -62,18 +50,30 @@ impl Progress {
 impl Erasure {
     /// Erases what is due, for as long as the node runs.
     pub async fn run(self: Arc<Self>, group: Group) {
-        poll::pause(POLL_INTERVAL).await;
-        if group.read(Removals::of) != Removals::default()
-            && let Err(error) = group.purge_to_snapshot().await
-        {
-            tracing::warn!(%error, "the log may still have a name that was deleted");
-        }
+        tokio::join!(self.keep_erasing(&group), expire_backups(&group));
+    }
 
+    async fn keep_erasing(&self, group: &Group) {
+        let mut erased = group.erased_count().await;
+        let mut is_starting = true;
         loop {
-            if let Some(due) = self.take_due(group.read(Shard::last_stamp)) {
-                if let Err(error) = group.snapshot_and_purge().await {
-                    tracing::warn!(%error, "the log still has a name that was deleted");
-                    lock(&self.progress).schedule(due);
+            // No delay applies to what was erased before this start.
+            if is_starting {
+                is_starting = !group.has_caught_up();
+                let now = group.read(Shard::last_stamp);
+                lock(&self.progress).schedule(now);
+            }
+
+            let due = self.take_due(group.read(Shard::last_stamp));
+            if let Some(due) = due
+                && group.read(Shard::erasures) != erased
+            {
+                match group.erase_from_files().await {
+                    Ok(count) => erased = count,
+                    Err(error) => {
+                        tracing::warn!(%error, "erased data is still in this node's files");
+                        lock(&self.progress).schedule(due);
+                    }
                 }
                 sleep(PAUSE_AFTER_ERASURE).await;
             }
@@ -89,21 +89,34 @@ impl Erasure {
 
 impl ApplyObserver for Erasure {
     fn applied(&self, entry: &AppliedEntry<'_>, state: &Shard) {
-        let removals = Removals::of(state);
+        let count = state.erasures();
         let mut progress = lock(&self.progress);
-        let before = std::mem::replace(&mut progress.removals, removals);
-        if removals == before {
+        if std::mem::replace(&mut progress.count, count) == count {
             return;
         }
 
-        let is_requested = removals.playlists != before.playlists || has_request(&entry.payload);
-        let delay = if is_requested { Flicks::ZERO } else { EXPIRY_DELAY };
+        let delay = if has_request(&entry.payload) { Flicks::ZERO } else { EXPIRY_DELAY };
         progress.schedule(state.last_stamp() + delay);
     }
 
-    /// A leader's snapshot replaces this node's snapshot and log, so nothing is left to erase.
+    /// The bytes of the log and the snapshot that it replaces are still in the files.
     fn snapshot_installed(&self, _term: u64, _index: u64, state: &Shard) {
-        *lock(&self.progress) = Progress { removals: Removals::of(state), due: None };
+        let mut progress = lock(&self.progress);
+        progress.count = state.erasures();
+        progress.schedule(state.last_stamp());
+    }
+}
+
+async fn expire_backups(group: &Group) {
+    while !group.has_caught_up() {
+        poll::pause(POLL_INTERVAL).await;
+    }
+
+    loop {
+        if let Err(error) = group.expire_raise_backups().await {
+            tracing::warn!(%error, "could not delete the old backups in the data folder");
+        }
+        poll::pause(BACKUP_CHECK_INTERVAL).await;
     }
 }
 
@@ -115,25 +128,34 @@ fn has_request(payload: &Payload<'_>) -> bool {
     batch.entries.iter().any(is_request)
 }
 
-/// Whether an operation may ask for a deletion. A guest who logs out is deleted.
+/// Whether an operation may ask for a deletion. A guest who logs out is deleted, and encrypting a
+/// station's address deletes its readable form.
 fn is_request(entry: &LogEntry) -> bool {
-    let Some(Op::People(change)) = &entry.op else { return false };
-    matches!(
-        change.kind,
-        Some(
-            Kind::Forget(_)
-                | Kind::ForgetUnverified(_)
-                | Kind::EndDevice(_)
-                | Kind::EndAllDevices(_)
-        )
-    )
+    match &entry.op {
+        Some(Op::People(change)) => matches!(
+            change.kind,
+            Some(
+                Kind::Forget(_)
+                    | Kind::ForgetUnverified(_)
+                    | Kind::EndDevice(_)
+                    | Kind::EndAllDevices(_)
+            )
+        ),
+        Some(Op::Playlists(change)) => matches!(change.kind, Some(playlist_change::Kind::Erase(_))),
+        Some(Op::Library(change)) => matches!(
+            &change.kind,
+            Some(library_change::Kind::ChangeStations(stations))
+                if matches!(stations.kind, Some(change_stations::Kind::Seal(_)))
+        ),
+        _ => false,
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use jam_proto::level::FeatureLevel;
     use jam_proto::people::Actor;
-    use jam_proto::wire::log::v1::{Admit, People, PlaylistsSnapshot, ShardSnapshot};
+    use jam_proto::wire::log::v1::{Admit, People, ShardSnapshot};
 
     use super::*;
 
@@ -141,22 +163,14 @@ mod tests {
         SharedTime(Flicks::from_secs(hours * 3600).0)
     }
 
-    fn state(last_stamp: SharedTime, removals: Removals) -> Shard {
+    fn state(last_stamp: SharedTime, forgotten: u64) -> Shard {
         let snapshot = ShardSnapshot {
             level: FeatureLevel::CURRENT.0,
             last_stamp: last_stamp.0,
-            people: Some(People { forgotten: removals.people, ..People::default() }),
-            playlists: Some(PlaylistsSnapshot {
-                erasures: removals.playlists,
-                ..PlaylistsSnapshot::default()
-            }),
+            people: Some(People { forgotten, ..People::default() }),
             ..ShardSnapshot::default()
         };
         Shard::from_wire(&snapshot).expect("a state")
-    }
-
-    fn people(count: u64) -> Removals {
-        Removals { people: count, playlists: 0 }
     }
 
     /// Reports an entry with this change of people, which has led to `state`.
@@ -174,8 +188,8 @@ mod tests {
     #[test]
     fn the_guests_who_expire_in_a_day_are_erased_together() {
         let erasure = Erasure::default();
-        observe(&erasure, arrival(), &state(hour(1), people(1)));
-        observe(&erasure, arrival(), &state(hour(20), people(2)));
+        observe(&erasure, arrival(), &state(hour(1), 1));
+        observe(&erasure, arrival(), &state(hour(20), 2));
 
         assert_eq!(erasure.take_due(hour(23)), None);
         assert_eq!(erasure.take_due(hour(24)), Some(hour(24)));
@@ -185,30 +199,13 @@ mod tests {
     #[test]
     fn a_request_is_due_at_once_but_only_if_it_removed_somebody() {
         let erasure = Erasure::default();
-        observe(&erasure, arrival(), &state(hour(1), people(1)));
+        observe(&erasure, arrival(), &state(hour(1), 1));
 
-        observe(&erasure, Kind::EndDevice(vec![1; 16]), &state(hour(2), people(1)));
+        observe(&erasure, Kind::EndDevice(vec![1; 16]), &state(hour(2), 1));
         assert_eq!(erasure.take_due(hour(2)), None);
 
-        observe(&erasure, Kind::EndDevice(vec![2; 16]), &state(hour(3), people(2)));
-        observe(&erasure, arrival(), &state(hour(4), people(3)));
+        observe(&erasure, Kind::EndDevice(vec![2; 16]), &state(hour(3), 2));
+        observe(&erasure, arrival(), &state(hour(4), 3));
         assert_eq!(erasure.take_due(hour(4)), Some(hour(3)));
-    }
-
-    #[test]
-    fn an_erased_playlist_is_due_at_once() {
-        let erasure = Erasure::default();
-        observe(&erasure, arrival(), &state(hour(1), Removals { people: 0, playlists: 1 }));
-
-        assert_eq!(erasure.take_due(hour(1)), Some(hour(1)));
-    }
-
-    #[test]
-    fn the_removals_before_a_snapshot_need_no_new_one() {
-        let erasure = Erasure::default();
-        erasure.snapshot_installed(1, 1, &state(hour(1), people(5)));
-        observe(&erasure, arrival(), &state(hour(2), people(5)));
-
-        assert_eq!(erasure.take_due(hour(99)), None);
     }
 }

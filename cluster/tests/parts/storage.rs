@@ -1,6 +1,7 @@
 //! The log store and the state machine: openraft's own suite, and what a restart finds.
 #![allow(clippy::disallowed_methods)]
 
+mod compaction;
 mod flaky;
 mod formats;
 mod stalls;

@@ -5,6 +5,7 @@
 
 use std::ffi::OsString;
 use std::fmt::{self, Debug};
+use std::fs;
 use std::io;
 use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
@@ -61,6 +62,14 @@ impl ProcessDisk {
         handles.retain(|handle| handle.strong_count() > 0);
         handles.push(weak);
         handle
+    }
+}
+
+/// Whether a file, or any file below a folder, has this text.
+pub fn holds(path: &Path, text: &str) -> bool {
+    match fs::read_dir(path) {
+        Ok(entries) => entries.flatten().any(|entry| holds(&entry.path(), text)),
+        Err(_) => String::from_utf8_lossy(&fs::read(path).expect("a file")).contains(text),
     }
 }
 
@@ -206,5 +215,9 @@ impl Database for Handle<Arc<dyn Database>> {
 
     fn sync(&self) -> io::Result<()> {
         self.opened_for(CallKind::Sync)?.sync()
+    }
+
+    fn compact(&self) -> io::Result<()> {
+        self.opened_for(CallKind::Write)?.compact()
     }
 }

@@ -1,9 +1,11 @@
-//! When a node rewrites its snapshot and purges its log, so that a deleted name is gone.
+//! When erased data leaves the files of a node.
 
+use std::fs;
 use std::time::Duration;
 
 use jam_proto::people::Purpose;
 use jam_proto::rules::Role;
+use jam_proto::time::Flicks;
 use jam_proto::wire::v1::accounts_client::AccountsClient;
 use jam_proto::wire::v1::cluster_client::ClusterClient;
 use jam_proto::wire::v1::cluster_settings_client::ClusterSettingsClient;
@@ -13,6 +15,8 @@ use tokio::time::sleep;
 
 use crate::calls::metric_value;
 use crate::cluster::{Cluster, wait};
+use crate::disk::holds;
+use crate::jam::Jam;
 use crate::site::{Site, settled};
 
 /// Since the node's start.
@@ -73,7 +77,7 @@ async fn a_crash_between_a_deletion_and_its_erasure_still_erases() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_crash_between_the_snapshot_and_the_purge_only_purges() {
+async fn a_crash_between_the_snapshot_and_the_purge_still_erases() {
     let (mut cluster, deletion) = with_waiting_deletion().await;
     let mut node = ClusterClient::new(cluster.channel(1));
     node.snapshot(SnapshotRequest {}).await.expect("a snapshot");
@@ -82,7 +86,77 @@ async fn a_crash_between_the_snapshot_and_the_purge_only_purges() {
     crash_and_restart(&mut cluster);
 
     wait_for_purge(&cluster, deletion).await;
-    assert_eq!(cluster.metric(1, SNAPSHOTS).await, Some(0.0));
+}
+
+async fn expect_erased(cluster: &Cluster, node: usize, text: &str) {
+    sleep(Duration::from_secs(10)).await;
+    assert!(!holds(&cluster.data(node), text), "node {node} has {text}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_deleted_person_leaves_the_files_of_every_node_and_of_one_that_was_away() {
+    let mut cluster = Cluster::start(3, &[]).await;
+    let [leaving, staying] = ["quentin", "ann"].map(|name| Jam::at(&cluster, &[1, 2]).named(name));
+    leaving.done("playlist create Lullabies").await;
+    staying.done("playlist create Marches").await;
+    wait("the playlist", async || holds(&cluster.data(3), "Lullabies").then_some(())).await;
+    cluster.kill(3);
+
+    leaving.done("me delete --yes").await;
+    for node in [1, 2] {
+        expect_erased(&cluster, node, "Lullabies").await;
+        assert!(!holds(&cluster.data(node), "quentin"));
+    }
+    cluster.run(3);
+    expect_erased(&cluster, 3, "Lullabies").await;
+
+    cluster.kill_all();
+    cluster.run_all();
+    assert_eq!(staying.done("playlist list").await["title"], "Marches");
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_erased_playlist_leaves_at_once_and_a_removed_station_at_the_next_start() {
+    let mut cluster = Cluster::start(1, &[]).await;
+    let ann = Jam::at(&cluster, &[1]).named("ann");
+    ann.all(&["playlist create Lullabies", "playlist delete Lullabies"]).await;
+    assert!(holds(&cluster.data(1), "Lullabies"));
+    ann.done("playlist erase Lullabies").await;
+    expect_erased(&cluster, 1, "Lullabies").await;
+
+    // The node refuses to fetch from its own address, and saves the station anyway.
+    let add = format!("station add http://{}/polka Polka", cluster.address(1));
+    ann.all(&[&add, "station remove Polka"]).await;
+    assert!(holds(&cluster.data(1), "Polka"));
+    crash_and_restart(&mut cluster);
+    expect_erased(&cluster, 1, "Polka").await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_backup_before_a_raise_is_deleted_after_30_days() {
+    let mut cluster = Cluster::of_nodes(1, &[]);
+    cluster.set_flags(1, &["--level-max=24"]);
+    cluster.run(1);
+    cluster.wait_for_level().await;
+    Jam::at(&cluster, &[1]).done("playlist create Lullabies").await;
+    cluster.set_flags(1, &[]);
+    crash_and_restart(&mut cluster);
+    cluster.wait_for_level().await;
+
+    let backups = fs::read_dir(cluster.data(1).join("backups")).expect("a folder");
+    let backup = backups.flatten().next().expect("a backup").path();
+    let since_file = backup.join("kept-since");
+    crash_and_restart(&mut cluster);
+    let since = wait("the start of its time", async || fs::read_to_string(&since_file).ok()).await;
+    let since: i64 = since.trim().parse().expect("a time");
+
+    for (days, is_kept) in [(29, true), (30, false)] {
+        let earlier = since - Flicks::from_secs(days * 24 * 3600).0;
+        fs::write(&since_file, earlier.to_string()).expect("a file");
+        crash_and_restart(&mut cluster);
+        sleep(Duration::from_secs(10)).await;
+        assert_eq!(backup.exists(), is_kept, "after {days} days");
+    }
 }
 
 async fn snapshots_of(site: &Site) -> Option<f64> {
@@ -91,7 +165,7 @@ async fn snapshots_of(site: &Site) -> Option<f64> {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_evicted_guest_waits_even_across_a_restart_but_a_logout_does_not() {
+async fn an_evicted_guest_waits_for_the_next_start_but_a_logout_does_not() {
     let mut site = Site::start(1, &[]).await;
     let cap = ClusterSettingsRequest { name: "guests".to_owned(), value: Some("1".to_owned()) };
     let node = ClusterSettingsClient::new(site.at(1, &site.operator));
@@ -104,6 +178,9 @@ async fn an_evicted_guest_waits_even_across_a_restart_but_a_logout_does_not() {
     let guest = site.invite("Gus", purpose).await;
     sleep(MINUTE).await;
     assert_eq!(snapshots_of(&site).await, Some(0.0));
+
+    crash_and_restart(&mut site.cluster);
+    wait("an erasure", async || (snapshots_of(&site).await? == 1.0).then_some(())).await;
 
     crash_and_restart(&mut site.cluster);
     sleep(MINUTE).await;

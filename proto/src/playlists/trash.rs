@@ -55,7 +55,7 @@ impl Trash {
         self.by_owner.get(owner).into_iter().flat_map(|bin| bin.lists.values())
     }
 
-    /// How many playlists their owners have erased. Nodes purge their logs when this rises.
+    /// How many playlists their owners have erased.
     pub fn erasures(&self) -> u64 {
         self.erasures
     }

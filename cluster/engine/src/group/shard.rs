@@ -4,6 +4,7 @@
 mod clip_lead;
 mod edge_lease;
 pub(crate) mod electorate;
+mod erase;
 mod floor;
 mod holders;
 mod idle_backoff;
@@ -23,6 +24,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 pub(crate) use edge_lease::EdgeLease;
+pub use erase::EraseError;
 use floor::Obstacle;
 pub use holders::TooFewCopies;
 pub use idle_backoff::IdleBackoff;
@@ -345,23 +347,6 @@ impl Group {
             let _ = timeout(SNAPSHOT_ASK_EVERY, built).await;
         }
         Ok(goal.map_or(0, |goal| goal.index))
-    }
-
-    /// Builds a snapshot and purges the log entries that it covers. A follower that lacks one of
-    /// them receives the snapshot.
-    pub async fn snapshot_and_purge(&self) -> Result<(), ProposeError> {
-        let index = self.snapshot().await?;
-        let purged = self.inner.handle.raft.trigger().purge_log(index).await;
-        purged.map_err(|fatal| self.inner.leading.stopped(&fatal))
-    }
-
-    /// Purges the log entries that the current snapshot covers, if there is one.
-    pub async fn purge_to_snapshot(&self) -> Result<(), ProposeError> {
-        let raft = &self.inner.handle.raft;
-        let stopped = |fatal| self.inner.leading.stopped(&fatal);
-        let covered = raft.with_raft_state(|state| state.snapshot_meta.last_log_id);
-        let Some(last) = covered.await.map_err(stopped)? else { return Ok(()) };
-        raft.trigger().purge_log(last.index).await.map_err(stopped)
     }
 
     /// Removes from the membership the members whose node ids the log has vacated. Leader only.

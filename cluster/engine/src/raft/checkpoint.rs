@@ -12,15 +12,14 @@ use jam_world::{Database, World};
 use tokio::sync::mpsc::UnboundedReceiver;
 use tokio::sync::oneshot::Sender;
 
+use super::compact::remove_entries;
 use super::fault::{Done, StoreFault};
 use super::journal::Step;
 use super::layout;
 use super::pending::{Pending, encode};
+use super::read::meta;
 use super::types::{LogId, Vote, after};
 use super::vote_file::{Promise, VoteFile};
-
-/// The number of keys removed in one batch, so that the log's own writes can run in between.
-const KEYS_PER_BATCH: usize = 512;
 
 /// A change to the log. All but [`Change::Committed`] are in the journal.
 pub enum Change {
@@ -72,6 +71,11 @@ pub enum Job {
         /// Signaled when the write is durable.
         done: Done,
     },
+    /// Rewrites sled's files without the values that were removed.
+    Compact {
+        /// Signaled when the old files are gone.
+        done: Done,
+    },
     /// Signals that all earlier jobs are done.
     Barrier {
         /// Signaled when the job is reached.
@@ -116,6 +120,7 @@ impl Checkpointer {
                     // The caller may be gone, which does not affect the write.
                     let _ = done.send(self.attempt(|this| this.put(pairs)));
                 }
+                Job::Compact { done } => drop(done.send(self.compact())),
                 Job::Barrier { done } => drop(done.send(())),
                 Job::Close { done } => {
                     drop(self);
@@ -170,7 +175,7 @@ impl Checkpointer {
         // This must come last. If the entries were removed before sled recorded the purge, a power
         // cut in between would leave a log that ends before the last log id in the vote file.
         if let Some(upto) = purged {
-            self.purge(upto)?;
+            remove_entries(self.db.as_ref(), upto)?;
         }
         Ok(())
     }
@@ -195,14 +200,17 @@ impl Checkpointer {
         self.db.sync()
     }
 
-    fn purge(&self, upto: LogId) -> io::Result<()> {
-        loop {
-            let keys = self.db.keys(layout::entry_keys(0..=upto.index), KEYS_PER_BATCH)?;
-            if keys.is_empty() {
-                return Ok(());
-            }
-            self.db.apply(keys.into_iter().map(|key| (key, None)).collect())?;
-        }
+    /// A copy that fails, as on a full disk, leaves a store that works.
+    fn compact(&mut self) -> io::Result<()> {
+        self.attempt(|this| this.finish_purge())?;
+        let compacted = self.db.compact();
+        self.attempt(|this| this.db.sync()).and(compacted)
+    }
+
+    /// A replay of the journal records a purge, but leaves its entries.
+    fn finish_purge(&self) -> io::Result<()> {
+        let purged: Option<LogId> = meta(self.db.as_ref(), layout::PURGED)?;
+        purged.map_or(Ok(()), |upto| remove_entries(self.db.as_ref(), upto))
     }
 }
 

@@ -1,54 +1,42 @@
-//! Rewrites the store of a stopped node, so that its files hold only live data.
-//!
-//! sled and the journal overwrite old bytes only when they need the space. A crash at any step
-//! leaves a store that opens.
+//! Rewrites the store of a stopped node, so that its files hold only live data. A running node does
+//! the same after each erasure.
 
 use std::io;
+use std::ops::RangeInclusive;
 use std::path::Path;
 
-use jam_world::{Database, World, system};
+use jam_world::{Database, World};
 
 use super::journal::FILE_BYTES;
 use super::layout;
 use super::pending::encode;
 use super::read::walk;
-use super::recover::{CACHE_BYTES, Opened, SLED};
+use super::recover::Opened;
 use super::store_error::StoreError;
 use super::stored_snapshot::{generation_in, load_from};
 use super::types::LogId;
 
-const KEYS_PER_WRITE: usize = 64;
+const KEYS_PER_BATCH: usize = 512;
 
-/// Compacts the store in `folder`, which must be on the real disk. Returns the last purged log
-/// index. Blocks.
+/// Compacts the store in `folder`. Returns the last purged log index. Blocks.
 pub fn compact(world: &World, folder: &Path, node_id: u64) -> Result<Option<u64>, StoreError> {
     let opened = Opened::open(world, folder, node_id, FILE_BYTES)?;
-    rewrite(world, folder, opened)
-        .map_err(|source| StoreError::Io { folder: folder.to_owned(), source })
+    rewrite(&opened).map_err(|source| StoreError::Io { folder: folder.to_owned(), source })
 }
 
-/// Copies the live data into a new database, exchanges the two, and deletes the old one. Returns
-/// the index of the last purged entry.
-fn rewrite(world: &World, folder: &Path, opened: Opened) -> io::Result<Option<u64>> {
-    let Opened { db, journal, memory, .. } = opened;
-    journal.erase_earlier_generations()?;
-    let sled = folder.join(SLED);
-    let other = folder.join("sled.compacting");
-    if other.exists() {
-        std::fs::remove_dir_all(&other)?;
+/// Purges the log up to the snapshot, and rewrites the files. Returns the index of the last purged
+/// entry.
+fn rewrite(opened: &Opened) -> io::Result<Option<u64>> {
+    let db = opened.db.as_ref();
+    let purged = opened.memory.purged.max(covered(db)?);
+    if let Some(purged) = purged {
+        db.apply(vec![(layout::PURGED.to_vec(), Some(encode(&purged)?))])?;
+        remove_entries(db, purged)?;
     }
-    let purged = memory.purged.max(covered(db.as_ref())?);
-    let copied = world
-        .disk
-        .database(&other, CACHE_BYTES)
-        .and_then(|copy| copy_live(db.as_ref(), copy.as_ref(), purged));
-    drop(db);
-    if copied.is_ok() {
-        system::exchange_databases(&other, &sled)?;
-        world.disk.sync_folder(folder)?;
-    }
-    // `other` now holds either the old store or a failed copy.
-    copied.and(std::fs::remove_dir_all(&other))?;
+    remove_other_snapshots(db)?;
+
+    opened.journal.erase_earlier_generations()?;
+    db.compact()?;
     Ok(purged.map(|id| id.index))
 }
 
@@ -59,25 +47,31 @@ fn covered(db: &dyn Database) -> io::Result<Option<LogId>> {
     Ok(there.map(|(entry, _)| entry.log_id).filter(|id| *id == last))
 }
 
-/// Copies all keys except purged log entries and the chunks of replaced snapshots, records the
-/// purge, and syncs the copy.
-fn copy_live(from: &dyn Database, to: &dyn Database, purged: Option<LogId>) -> io::Result<()> {
-    let snapshot = generation_in(from)?;
-    let mut batch = Vec::new();
-    for pair in from.range(layout::all_keys()) {
-        let (key, value) = pair?;
-        let is_purged = purged.is_some_and(|id| layout::entry_keys(0..=id.index).contains(&key));
-        let is_replaced = layout::chunk_generation(&key).is_ok_and(|of| Some(of) != snapshot);
-        if !is_purged && !is_replaced {
-            batch.push((key, Some(value)));
-        }
-        if batch.len() == KEYS_PER_WRITE {
-            to.apply(std::mem::take(&mut batch))?;
-        }
+/// Removes the log entries up to and including `upto`.
+pub(super) fn remove_entries(db: &dyn Database, upto: LogId) -> io::Result<()> {
+    remove_range(db, layout::entry_keys(0..=upto.index))
+}
+
+/// Removes the chunks that a crash during a save has left beside the current snapshot. No snapshot
+/// may be saved meanwhile.
+pub(super) fn remove_other_snapshots(db: &dyn Database) -> io::Result<()> {
+    let Some(current) = generation_in(db)? else { return Ok(()) };
+    if let Some(last) = current.checked_sub(1) {
+        remove_range(db, layout::chunk_keys(0..=last))?;
     }
-    if let Some(purged) = purged {
-        batch.push((layout::PURGED.to_vec(), Some(encode(&purged)?)));
+    if let Some(first) = current.checked_add(1) {
+        remove_range(db, layout::chunk_keys(first..=u64::MAX))?;
     }
-    to.apply(batch)?;
-    to.sync()
+    Ok(())
+}
+
+/// Removes keys in batches, so that no single write grows with their number.
+fn remove_range(db: &dyn Database, range: RangeInclusive<Vec<u8>>) -> io::Result<()> {
+    loop {
+        let keys = db.keys(range.clone(), KEYS_PER_BATCH)?;
+        if keys.is_empty() {
+            return Ok(());
+        }
+        db.apply(keys.into_iter().map(|key| (key, None)).collect())?;
+    }
 }

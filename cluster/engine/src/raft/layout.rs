@@ -66,9 +66,14 @@ pub fn chunk_key(generation: u64, chunk: u32) -> Vec<u8> {
     key
 }
 
+/// Returns the keys of all chunks of these generations.
+pub fn chunk_keys(generations: RangeInclusive<u64>) -> RangeInclusive<Vec<u8>> {
+    chunk_key(*generations.start(), 0)..=chunk_key(*generations.end(), u32::MAX)
+}
+
 /// Returns the keys of all chunks of all generations.
 pub fn all_chunk_keys() -> RangeInclusive<Vec<u8>> {
-    chunk_key(0, 0)..=chunk_key(u64::MAX, u32::MAX)
+    chunk_keys(0..=u64::MAX)
 }
 
 /// Returns the generation in a chunk's key.

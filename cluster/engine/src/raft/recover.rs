@@ -20,7 +20,7 @@ use super::vote_file::{Promise, VoteFile, VoteFileError};
 
 /// The size of sled's page cache. Its default is a gigabyte, but the hot entries are in our own
 /// in-memory tail.
-pub(super) const CACHE_BYTES: u64 = 2 << 20;
+const CACHE_BYTES: u64 = 2 << 20;
 /// sled's folder, within the store's.
 pub(super) const SLED: &str = "sled";
 

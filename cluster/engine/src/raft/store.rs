@@ -11,6 +11,8 @@ use tokio::sync::mpsc::unbounded_channel;
 use tokio::sync::{oneshot, watch};
 
 use super::bounds::term_of;
+use super::checkpoint::Job;
+use super::compact::remove_other_snapshots;
 use super::fault::Health;
 use super::log::Log;
 use super::memory::lock;
@@ -46,6 +48,10 @@ impl Store {
             .await;
         let io = |source| StoreError::Io { folder: folder.to_owned(), source };
         let opened = opened.map_err(io)??;
+
+        let db = opened.db.clone();
+        world.try_blocking(move || remove_other_snapshots(db.as_ref())).await.map_err(io)?;
+
         let files = Files {
             world: world.clone(),
             folder: folder.to_owned(),
@@ -106,6 +112,16 @@ impl Store {
     /// The snapshots.
     pub fn snapshots(&self) -> Snapshots {
         Snapshots::new(self.shared.clone())
+    }
+
+    /// Rewrites the files, so that they hold no purged entry and no replaced snapshot. Log writes
+    /// wait only while the journal is erased, and go on while sled is copied.
+    pub async fn compact(&self) -> io::Result<()> {
+        self.shared.durable(Op::EraseJournal).await?;
+
+        let (done, compacted) = oneshot::channel();
+        self.shared.files.send(Job::Compact { done })?;
+        compacted.await.map_err(|_| stopped())?
     }
 
     /// Subscribes to the store's health.

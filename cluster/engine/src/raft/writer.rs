@@ -73,6 +73,7 @@ pub struct Writer {
 struct Batch {
     changes: Vec<Change>,
     waiting: Vec<Waiting>,
+    erasing: Vec<Done>,
     closing: Option<Done>,
 }
 
@@ -103,6 +104,7 @@ impl Batch {
 
             Op::Purge { upto } => self.changes.push(Change::Purge(upto)),
             Op::Committed(committed) => self.changes.push(Change::Committed(committed)),
+            Op::EraseJournal(done) => self.erasing.push(done),
             Op::Close(done) => self.closing = Some(done),
         }
         Ok(())
@@ -238,6 +240,12 @@ impl Writer {
         self.await_checkpoint().await
     }
 
+    async fn erase_journal(&mut self) -> io::Result<()> {
+        self.files.fault.check()?;
+        self.checkpoint_all().await?;
+        self.journal.erase_earlier_generations()
+    }
+
     /// Uses idle time to seal the journal and send the backlog to sled.
     fn use_idle_time(&mut self) -> io::Result<()> {
         if self.journal.is_unsealed() {
@@ -260,13 +268,19 @@ impl Writer {
                 self.files.fault.fail(format!("a log entry can't be stored: {error}"));
             }
         }
-        let Batch { changes, waiting, closing } = batch;
+        let Batch { changes, waiting, erasing, closing } = batch;
         let result = self.make_durable(changes).await;
         for waiting in waiting {
             waiting.complete(result.clone().map_err(io::Error::other));
         }
         if self.backlog.is_due() {
             self.attempt(Self::send_backlog);
+        }
+        for done in erasing {
+            let erased = self.erase_journal().await;
+            self.files.fault.latch(&erased);
+            // The caller may be gone, which does not affect the erasure.
+            let _ = done.send(erased);
         }
         closing
     }

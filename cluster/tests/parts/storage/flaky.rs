@@ -182,4 +182,8 @@ impl Database for Watched<Arc<dyn Database>> {
         self.flaky.begin("database sync")?;
         self.inner.sync()
     }
+    fn compact(&self) -> io::Result<()> {
+        self.flaky.begin("database compaction")?;
+        self.inner.compact()
+    }
 }

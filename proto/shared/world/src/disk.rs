@@ -190,6 +190,13 @@ pub trait Database: Debug + Send + Sync {
 
     /// Makes all changes so far durable.
     fn sync(&self) -> io::Result<()>;
+
+    /// Rewrites its files, so that they hold no removed or replaced value. Reads may go on
+    /// meanwhile, but no other write. After an error, it either works as before or fails every
+    /// call. A database that is not stored in files needs nothing.
+    fn compact(&self) -> io::Result<()> {
+        Ok(())
+    }
 }
 
 /// Whether a file or folder exists. A failing disk gives an error rather than `false`.

@@ -1,19 +1,28 @@
 //! The backup that a leader makes before it raises the feature level. A raise cannot be undone, so
-//! this is the only way back to the earlier build.
+//! this is the only way back to the earlier build. It also holds what people erase later, so it
+//! expires.
 
 use std::io;
 use std::path::{Path, PathBuf};
 
 use jam_backup::{STATE_FILE, SequentialWriter, State, irreplaceable, link_songs};
 use jam_proto::level::FeatureLevel;
+use jam_proto::shard::Shard;
+use jam_proto::time::{Flicks, SharedTime};
 use jam_proto::wire::v1::BackupHead;
-use jam_world::{World, make_lasting_folder, replace_secret};
+use jam_world::{Disk, World, exists, make_lasting_folder, replace_secret};
 
 use super::Group;
 use crate::disk::space::{DiskRoom, START_BYTES};
 
 /// The folder of backups in a data folder.
 const BACKUPS: &str = "backups";
+/// How the name of a backup begins. The new level and the cluster follow.
+const PREFIX: &str = "before-level-";
+/// In a backup's folder. It holds the time at which the node first saw it after the raise.
+const SINCE_FILE: &str = "kept-since";
+/// As long as a deleted playlist is kept, and by the same clock, which no wrong date moves.
+const KEEP_DAYS: i64 = 30;
 
 impl Group {
     /// Backs up the applied state into a folder that `jam cluster restore` takes. A repeated
@@ -25,7 +34,7 @@ impl Group {
         let world = self.inner.world.clone();
         let cluster = self.cluster_id();
         let data = self.inner.folder.path().to_owned();
-        let name = format!("before-level-{level}-{:.8}", cluster.to_string());
+        let name = format!("{PREFIX}{level}-{:.8}", cluster.to_string());
         let folder = data.join(BACKUPS).join(name);
 
         let (index, shard) = self.read_at(|index, shard| (index, shard.clone()));
@@ -51,10 +60,54 @@ impl Group {
 
         tracing::info!(
             backup = shown,
-            "made a backup for the earlier build; delete it once you trust this build"
+            "made a backup for the earlier build; it is deleted after {KEEP_DAYS} days"
         );
         Ok(())
     }
+
+    /// Deletes the backups whose raise was long enough ago.
+    pub async fn expire_raise_backups(&self) -> io::Result<()> {
+        let disk = self.inner.world.disk.clone();
+        let backups = self.inner.folder.path().join(BACKUPS);
+        let level = self.read(Shard::level);
+        let now = self.read(|shard| shard.aged(shard.last_stamp()));
+
+        let expire_all = move || {
+            if !exists(disk.as_ref(), &backups)? {
+                return Ok(());
+            }
+            for (name, meta) in disk.list(&backups)? {
+                if meta.is_folder && level_in(&name).is_some_and(|raised| raised <= level) {
+                    expire(disk.as_ref(), &backups.join(name), now)?;
+                }
+            }
+            Ok(())
+        };
+        self.inner.world.try_blocking(expire_all).await
+    }
+}
+
+/// The level that a backup of this name comes before.
+fn level_in(name: &str) -> Option<FeatureLevel> {
+    let (level, _) = name.strip_prefix(PREFIX)?.split_once('-')?;
+    level.parse().ok().map(FeatureLevel)
+}
+
+/// Deletes a backup if its time is over, or starts that time. Blocks.
+fn expire(disk: &dyn Disk, folder: &Path, now: SharedTime) -> io::Result<()> {
+    let file = folder.join(SINCE_FILE);
+    let text = if exists(disk, &file)? { disk.read(&file)? } else { Vec::new() };
+    let Ok(since) = String::from_utf8_lossy(&text).trim().parse::<i64>() else {
+        return replace_secret(disk, &file, format!("{}\n", now.0).as_bytes());
+    };
+
+    let is_over = now.0.saturating_sub(since) >= Flicks::from_secs(KEEP_DAYS * 24 * 3600).0;
+    // Only the operating system's disk can remove a folder.
+    if is_over && disk.is_native() {
+        std::fs::remove_dir_all(folder)?;
+        tracing::info!(backup = %folder.display(), "deleted the backup for the earlier build");
+    }
+    Ok(())
 }
 
 struct Target {

@@ -46,6 +46,8 @@ pub enum Op {
     /// Stores the last committed log id. Nobody waits for this, since it only saves work after a
     /// restart.
     Committed(LogId),
+    /// Moves all earlier operations into sled, and erases them from the journal.
+    EraseJournal(Done),
     /// Ends the worker once all earlier operations are durable.
     Close(Done),
 }

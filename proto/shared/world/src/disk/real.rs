@@ -136,7 +136,7 @@ impl Disk for FileSystem {
 
     #[cfg(feature = "sled")]
     fn database(&self, folder: &Path, cache_bytes: u64) -> io::Result<Arc<dyn Database>> {
-        Ok(Arc::new(super::sled::Sled::open(folder, cache_bytes)?))
+        Ok(Arc::new(super::sled::Compactable::open(folder, cache_bytes)?))
     }
 
     #[cfg(not(feature = "sled"))]

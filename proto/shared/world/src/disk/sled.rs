@@ -16,6 +16,7 @@
 //! once, such as those of a Raft snapshot, would all stay in memory. So they count as several
 //! accesses.
 
+mod compact;
 mod writer;
 
 use std::fs::File;
@@ -23,6 +24,9 @@ use std::io;
 use std::ops::RangeInclusive;
 use std::path::Path;
 
+use ::sled::IVec;
+
+pub(super) use self::compact::Compactable;
 use self::writer::Writer;
 use super::{Database, Entries};
 use crate::system;
@@ -32,7 +36,7 @@ use crate::system;
 const BYTES_PER_ACCESS: usize = 768;
 
 #[derive(Debug)]
-pub(super) struct Sled {
+struct Sled {
     db: ::sled::Db,
     writer: Writer,
     /// Last, since fields are dropped in this order.
@@ -54,9 +58,7 @@ impl Drop for Released {
 
 impl Sled {
     /// Opens the database in `folder`, or creates it durably, and starts its writer.
-    pub(super) fn open(folder: &Path, cache_bytes: u64) -> io::Result<Self> {
-        #[cfg(windows)]
-        system::finish_exchange(folder)?;
+    fn open(folder: &Path, cache_bytes: u64) -> io::Result<Self> {
         let fresh = !folder.join("db").try_exists()?;
         std::fs::create_dir_all(folder)?;
         remove_unfinished(folder)?;
@@ -87,6 +89,13 @@ impl Sled {
         Ok(this)
     }
 
+    /// Reads the next entry of a range.
+    fn read(&self, pair: ::sled::Result<(IVec, IVec)>) -> io::Result<(Vec<u8>, Vec<u8>)> {
+        let (key, value) = pair.map_err(to_io_error)?;
+        self.charge_cache(&key, value.len())?;
+        Ok((key.to_vec(), value.to_vec()))
+    }
+
     /// Accesses a key in proportion to the size of its value, so that the cache evicts in time.
     fn charge_cache(&self, key: &[u8], value_bytes: usize) -> io::Result<()> {
         for _ in 0..value_bytes / BYTES_PER_ACCESS {
@@ -115,11 +124,7 @@ impl Database for Sled {
     }
 
     fn range(&self, keys: RangeInclusive<Vec<u8>>) -> Entries<'_> {
-        Box::new(self.db.range(keys).map(|pair| {
-            let (key, value) = pair.map_err(to_io_error)?;
-            self.charge_cache(&key, value.len())?;
-            Ok((key.to_vec(), value.to_vec()))
-        }))
+        Box::new(self.db.range(keys).map(|pair| self.read(pair)))
     }
 
     fn keys(&self, keys: RangeInclusive<Vec<u8>>, at_most: usize) -> io::Result<Vec<Vec<u8>>> {

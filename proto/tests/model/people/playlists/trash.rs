@@ -157,6 +157,21 @@ fn erasing_leaves_no_trace_and_tells_the_nodes_to_purge_their_logs() {
 }
 
 #[test]
+fn an_expired_playlist_counts_as_an_erasure_and_a_restored_one_does_not() {
+    let mut lists = start();
+    lists.0.apply(Op::RaiseLevel(log::RaiseLevel { level: FeatureLevel::PRIVATE.0 }));
+    let before = lists.0.shard.erasures();
+    for change in [DELETE, RESTORE, DELETE] {
+        lists.done(BOB, change);
+    }
+    assert_eq!(lists.0.shard.erasures(), before);
+
+    lists.0.now_secs = 31 * DAY;
+    lists.0.apply(Op::TimeMark(log::TimeMark {}));
+    assert_eq!(lists.0.shard.erasures(), before + 1);
+}
+
+#[test]
 fn a_deleted_person_leaves_no_trace_in_deleted_playlists() {
     let mut lists = start();
     lists.done(BOB, share("private", &[CAT]));

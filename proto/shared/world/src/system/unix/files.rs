@@ -5,7 +5,7 @@ use std::io;
 use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::Path;
 
-use rustix::fs::{CWD, Mode, OFlags, RenameFlags, open, openat, renameat_with, statvfs};
+use rustix::fs::{Mode, OFlags, open, openat, statvfs};
 use rustix::io::Errno;
 
 pub(crate) fn read_at(file: &File, buffer: &mut [u8], offset: u64) -> io::Result<usize> {
@@ -23,12 +23,6 @@ pub(crate) fn open_to_sync(path: &Path) -> io::Result<File> {
 /// Makes the bytes of a file, or the names in a folder, durable.
 pub fn sync_path(path: &Path) -> io::Result<()> {
     open_to_sync(path)?.sync_all()
-}
-
-/// Swaps the closed databases at `new` and `current`. After a crash, `current` opens as one of
-/// them.
-pub fn exchange_databases(new: &Path, current: &Path) -> io::Result<()> {
-    Ok(renameat_with(CWD, new, CWD, current, RenameFlags::EXCHANGE)?)
 }
 
 /// Opens an existing file or folder in order to lock it.

@@ -21,8 +21,6 @@ use windows_sys::Win32::Storage::FileSystem::{
 use super::paths::wide;
 use super::{check, has_code};
 
-/// The extension of a new database between the renames of an exchange.
-const INCOMING: &str = "incoming";
 /// 1970 as a `FILETIME`.
 const UNIX_EPOCH_TICKS: u64 = 116_444_736_000_000_000;
 /// The longest path, in UTF-16 units.
@@ -65,32 +63,6 @@ pub fn sync_path(path: &Path) -> io::Result<()> {
         Err(error) if has_code(&error, &unsupported) && path.is_dir() => Ok(()),
         synced => synced,
     }
-}
-
-/// Windows can't exchange folders atomically. If a crash leaves `current` missing, opening it does
-/// the last rename.
-pub fn exchange_databases(new: &Path, current: &Path) -> io::Result<()> {
-    let incoming = current.with_extension(INCOMING);
-    if incoming.try_exists()? {
-        fs::remove_dir_all(&incoming)?;
-    }
-
-    rename_durably(new, &incoming)?;
-    rename_durably(current, new)?;
-    finish_exchange(current)
-}
-
-pub(crate) fn finish_exchange(current: &Path) -> io::Result<()> {
-    let incoming = current.with_extension(INCOMING);
-    if incoming.try_exists()? && !current.try_exists()? {
-        rename_durably(&incoming, current)?;
-    }
-    Ok(())
-}
-
-fn rename_durably(from: &Path, to: &Path) -> io::Result<()> {
-    fs::rename(from, to)?;
-    sync_path(&to.join(".."))
 }
 
 pub(crate) fn is_named(file: &File, path: &Path) -> io::Result<bool> {
