@@ -95,7 +95,8 @@ class Double(ThreadingHTTPServer):
             case "getAlbum":
                 return {"album": {"song": albums[query["id"]]}}
             case "getPlaylists":
-                return {"playlists": {"playlist": [{"id": name, "name": name} for name in self.playlists]}}
+                rows = [{"id": name, "name": name, "public": True} for name in self.playlists]
+                return {"playlists": {"playlist": rows}}
             case "getPlaylist":
                 return {"playlist": {"entry": [{"id": id} for id in self.playlists[query["id"]]]}}
             case "getArtist":

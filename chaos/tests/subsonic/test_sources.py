@@ -265,8 +265,18 @@ class Misbehaving(Case):
         lists = [{"id": name, "name": name, "owner": owner, "public": public} for name, owner, public in rows]
         self.server.faults = {"getPlaylists": lambda _: {"playlists": {"playlist": lists}}}
         self.assertEqual(self.scan()["problem"], "")
-        self.assertEqual(set(self.playlists()), {"Own", "Shared"})
+        self.assertEqual(set(self.playlists()), {"Shared"})
         self.assertNotIn("Unstated", [query.get("id") for _, query in self.server.calls])
+
+    def test_a_playlist_is_hidden_while_it_is_not_public_even_if_it_cannot_be_read(self):
+        self.start()
+        without_flag = {"playlists": {"playlist": [{"id": "Road", "name": "Road"}]}}
+        self.server.faults = {"getPlaylists": lambda _: without_flag, "getPlaylist": lambda _: failed(50)}
+        self.assertIn("can't be read", self.scan()["problem"])
+        self.assertEqual(self.playlists(), {})
+        self.server.faults = {}
+        self.scan()
+        self.assertEqual(self.playlists(), {"Road": ["Song 3", "Song 1", "Song 3"]})
 
     def test_joint_artists_are_listed_singly(self):
         pair, joint = [{"name": "Mira"}, {"name": "Bo"}], "Mira • Bo"

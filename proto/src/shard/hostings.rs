@@ -63,6 +63,12 @@ impl Hostings {
         self.host == Some(person)
     }
 
+    /// Who runs `jam host` on a node. For any other node of a party, this is the host.
+    pub fn user_of(&self, node: u64) -> Option<PersonId> {
+        let hosting = self.by_person.iter().find(|(_, hosting)| hosting.node == Some(node));
+        hosting.map(|(person, _)| *person).or(self.host)
+    }
+
     /// Drops what names an account that was deleted.
     pub fn forget_deleted(&mut self, people: &People) {
         for person in self.by_person.clone().keys() {
@@ -99,23 +105,23 @@ impl Shard {
         }
 
         let is_heir = wire.is_host
-            && self.hostings.host.is_none()
+            && self.core.hostings.host.is_none()
             && self.is_removed(FOUNDER)
             && self.could_be_host(account, &hosting.room);
         if is_heir {
             self.core.people.untie(id);
         }
         if is_heir || wire.node == FOUNDER {
-            self.hostings.host = Some(id);
+            self.core.hostings.host = Some(id);
         }
 
         // A machine has one account.
-        for (other, earlier) in self.hostings.by_person.clone() {
+        for (other, earlier) in self.core.hostings.by_person.clone() {
             if earlier.node == hosting.node {
-                self.hostings.by_person.insert(other, Hosting { node: None, ..earlier });
+                self.core.hostings.by_person.insert(other, Hosting { node: None, ..earlier });
             }
         }
-        self.hostings.by_person.insert(id, hosting);
+        self.core.hostings.by_person.insert(id, hosting);
         Ok(Outcome::Node(wire.node))
     }
 
@@ -133,13 +139,13 @@ impl Shard {
     /// Logs out the own login of a machine that was removed. The host keeps all else, because the
     /// host's rights never came from a machine.
     pub(super) fn end_hosting(&mut self, node: u64) {
-        for (person, hosting) in self.hostings.by_person.clone() {
+        for (person, hosting) in self.core.hostings.by_person.clone() {
             if hosting.node != Some(node) {
                 continue;
             }
 
             self.core.people.remove_device(person, hosting.device);
-            if self.hostings.is_host(person) {
+            if self.core.hostings.is_host(person) {
                 self.core.people.untie(person);
             }
         }
@@ -147,19 +153,19 @@ impl Shard {
 
     /// The party's host, if that is recorded.
     pub fn party_host(&self) -> Option<&Person> {
-        self.core.people.get(self.hostings.host?)
+        self.core.people.get(self.core.hostings.host?)
     }
 
     /// The room that `jam host` last played for this person. It may have been closed since.
     pub fn hosted_room(&self, person: PersonId) -> Option<&RoomCode> {
-        self.hostings.by_person.get(&person).map(|hosting| &hosting.room)
+        self.core.hostings.by_person.get(&person).map(|hosting| &hosting.room)
     }
 
     /// Whether the log has this record already.
     pub fn has_hosting(&self, wire: &log::Hosting) -> bool {
         let Ok(person) = PersonId::from_wire(&wire.person) else { return false };
-        let may_become_host = wire.is_host && self.hostings.host.is_none();
-        let recorded = self.hostings.by_person.get(&person);
+        let may_become_host = wire.is_host && self.core.hostings.host.is_none();
+        let recorded = self.core.hostings.by_person.get(&person);
         !may_become_host && Hosting::from_wire(wire).is_ok_and(|new| recorded == Some(&new))
     }
 
@@ -169,11 +175,11 @@ impl Shard {
         if !self.is_removed(FOUNDER) {
             return Some(FOUNDER);
         }
-        self.machine_of(self.hostings.host?)
+        self.machine_of(self.core.hostings.host?)
     }
 
     /// The node id of the machine on which a person runs `jam host`, while that is a member.
     pub fn machine_of(&self, person: PersonId) -> Option<u64> {
-        self.hostings.by_person.get(&person)?.node.filter(|node| !self.is_removed(*node))
+        self.core.hostings.by_person.get(&person)?.node.filter(|node| !self.is_removed(*node))
     }
 }

@@ -63,7 +63,7 @@ impl Shard {
             self.forget_guests();
         }
         self.lock_machine_accounts();
-        self.hostings.forget_machines();
+        self.core.hostings.forget_machines();
 
         let mut wire = self.to_wire();
         wire.sessions.clear();

@@ -7,7 +7,7 @@ pub(in crate::shard) mod imports;
 mod inbox;
 mod invitations;
 mod likes;
-mod mirrors;
+pub(in crate::shard) mod mirrors;
 mod play_queue;
 mod ratings;
 mod recount;

@@ -6,11 +6,12 @@ use crate::answer::Count;
 use crate::author::User;
 use crate::command::Rejection;
 use crate::ids::PersonId;
-use crate::library::PlaylistId;
+use crate::library::{PlaylistId, SourceId};
 use crate::playlists::{Playlists, Ratings, Subject};
 use crate::replay::rules;
+use crate::shard::Core;
 use crate::shard::features::playlists::entries::Song;
-use crate::shard::features::playlists::{Context, Edit, Holds, imports};
+use crate::shard::features::playlists::{Context, Edit, Holds, imports, mirrors};
 use crate::time::SharedTime;
 use crate::wire::log::v1::SetLikes;
 use crate::wire::v1::ImportedRecord;
@@ -75,5 +76,11 @@ rules! {
     fn backdate_likes(lists: &mut Playlists, dates: &BTreeMap<Song, i64>, edit: &Edit) {
         ..LIKE_DATES => (),
         _ => lists.backdate_likes(dates, edit),
+    }
+
+    /// Nobody could read a private mirror.
+    fn reads_private_mirrors(core: &Core, user: &User, source: SourceId) -> bool {
+        ..PRIVATE => false,
+        _ => mirrors::reads_private_mirrors(core, user, source),
     }
 }

@@ -2,6 +2,7 @@
 
 mod duplicates;
 mod inbox;
+mod mirrors;
 mod ratings;
 mod smart;
 mod steps;

@@ -73,6 +73,8 @@ pub struct Playlist {
     pub name: String,
     /// Its description, which may be empty.
     pub comment: String,
+    /// Whether the server says that all its users may see it.
+    pub is_public: bool,
 }
 
 impl Song {
@@ -135,6 +137,7 @@ impl Playlist {
             id: id(&list["id"])?,
             name: text(&list["name"]),
             comment: text(&list["comment"]),
+            is_public: flag(&list["public"]),
         })
     }
 }

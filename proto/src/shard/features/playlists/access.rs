@@ -22,9 +22,7 @@ impl Playlists {
         user: &User,
         id: PlaylistId,
     ) -> Result<&Arc<Playlist>, Rejection> {
-        let list = self.lists.get(&id).filter(|list| mirrors::sees_origin(view, user, list));
-        let readable =
-            list.filter(|list| list.visibility != Visibility::Private || list.has_member(user));
+        let readable = self.lists.get(&id).filter(|list| is_readable(view, user, list));
         readable.ok_or_else(|| {
             let message =
                 format!("there is no {id} that you may see; `jam playlist list` shows yours");
@@ -44,11 +42,11 @@ impl Playlists {
     }
 
     /// The playlists that a person finds without having their ids: those that they own, edit or
-    /// follow, and the public ones.
+    /// follow, the public ones, and their private mirrors.
     pub fn playlists_listed_for(&self, view: View<'_>, user: &User) -> Vec<&Arc<Playlist>> {
         self.iter()
             .filter(|list| !list.is_likes && self.is_listed_for(view.core, user, list))
-            .filter(|list| mirrors::sees_origin(view, user, list))
+            .filter(|list| is_readable(view, user, list))
             .collect()
     }
 
@@ -59,7 +57,7 @@ impl Playlists {
         let mirrors = self.iter().filter(|list| {
             list.source.is_some()
                 && self.is_listed_for(view.core, user, list)
-                && mirrors::sees_origin(view, user, list)
+                && is_readable(view, user, list)
         });
         own.chain(mirrors).collect()
     }
@@ -145,9 +143,11 @@ impl Playlists {
         self.expect_editor(view, edit)
     }
 
+    /// Whether a person finds a playlist, provided that they may read it.
     fn is_listed_for(&self, core: &Core, user: &User, list: &Playlist) -> bool {
+        let needs_no_link = list.visibility == Visibility::Public || list.source.is_some();
         list.has_member(user)
-            || (list.visibility == Visibility::Public && !is_guest_or_gone(core, user))
+            || (needs_no_link && !is_guest_or_gone(core, user))
             || self.has_mark(user, &Mark::Playlist(list.id))
     }
 
@@ -162,6 +162,13 @@ impl Playlists {
         let mut people = [Some(&list.owner), list.editors.first(), follower].into_iter().flatten();
         let unverified = people.find(|user| user.id().is_none());
         unverified.cloned().unwrap_or_else(|| User::Unverified("".into()))
+    }
+}
+
+fn is_readable(view: View<'_>, user: &User, list: &Playlist) -> bool {
+    match list.source {
+        Some(source) => mirrors::is_readable(view, user, list, source),
+        None => list.visibility != Visibility::Private || list.has_member(user),
     }
 }
 

@@ -8,7 +8,9 @@ use crate::author::User;
 use crate::command::Rejection;
 use crate::convert::Malformed;
 use crate::library::{ItemId, PlaylistId, SourceId};
+use crate::people::Kind;
 use crate::playlists::{ENTRIES_MAX, PLAYLISTS_MAX, Playlist, Playlists, Visibility};
+use crate::shard::Core;
 use crate::shard::features::View;
 use crate::wire::log::v1 as log;
 
@@ -56,6 +58,7 @@ impl Playlists {
         self.insert_songs(cx, edit.id, &songs, 0, edit)
     }
 
+    /// It is public unless its settings say otherwise, which those of old logs never do.
     fn new_mirror(&self, source: SourceId, edit: &Edit) -> Result<Playlist, Rejection> {
         self.expect_unused(edit.id)?;
         expect_at_most(self.lists.len() + 1, PLAYLISTS_MAX, "playlists in the cluster")?;
@@ -76,8 +79,20 @@ impl Playlists {
     }
 }
 
-/// Whether a person may see the source of a mirror, which is restricted together with that source.
-/// This is true for any other playlist.
-pub(super) fn sees_origin(view: View<'_>, user: &User, list: &Playlist) -> bool {
-    list.source.is_none() || view.personal_viewer(user.id(), None).sees_source(list.source)
+/// Whether a person may read a mirror of a source. It is restricted together with that source.
+pub(super) fn is_readable(view: View<'_>, user: &User, list: &Playlist, source: SourceId) -> bool {
+    let is_meant_for_them = list.visibility != Visibility::Private
+        || view.rules.playlists.reads_private_mirrors(view.core, user, source);
+    is_meant_for_them && view.personal_viewer(user.id(), None).sees_source(Some(source))
+}
+
+/// Whether the login at a source's server counts as this person's. At a party, it is that of the
+/// person whose machine reads the source. Otherwise the operators have configured it.
+pub(in crate::shard) fn reads_private_mirrors(core: &Core, user: &User, source: SourceId) -> bool {
+    let Some(person) = user.id().and_then(|id| core.people.get(id)) else { return false };
+    let Some(source) = core.library.source(source) else { return false };
+    match core.hostings.user_of(source.node) {
+        Some(host) => host == person.id,
+        None => person.kind == Kind::Operator,
+    }
 }

@@ -8,6 +8,7 @@ use jam_proto::library::{Library, SourceId};
 use jam_proto::phrase::Phrased;
 use jam_proto::playlists::{
     BATCH_MAX, DESCRIPTION_BYTES_MAX, ENTRIES_MAX, NAME_BYTES_MAX, OWN_PLAYLISTS_MAX, Playlist,
+    Visibility,
 };
 use jam_proto::wire::log::v1::log_entry::Op;
 use jam_proto::wire::log::v1::playlist_change::Kind;
@@ -23,6 +24,13 @@ struct Mirrored {
     /// `None`: the playlist is new.
     known: Option<Arc<Playlist>>,
     list: client::Playlist,
+}
+
+impl Mirrored {
+    fn has_become_private(&self) -> bool {
+        let is_public = |mirror: &Playlist| mirror.visibility == Visibility::Public;
+        !self.list.is_public && self.known.as_deref().is_some_and(is_public)
+    }
 }
 
 /// Returns a problem, or an empty text. A playlist that can't be read stays as it was, and does not
@@ -52,10 +60,13 @@ pub(super) async fn mirror(
     };
     let lists: Vec<_> = lists.into_iter().map(with_mirror).collect();
 
-    // Deletions come first, so that no later failure leaves a private playlist visible.
+    // Deleting and hiding come first, so that no later failure leaves a private playlist visible.
     for id in unseen.into_keys() {
         propose(changes, id, MirrorPlaylist { source: source.0, ..MirrorPlaylist::default() })
             .await?;
+    }
+    for mirrored in lists.iter().filter(|mirrored| mirrored.has_become_private()) {
+        propose(changes, mirrored.id, hiding(source)).await?;
     }
 
     let library = state.library().clone();
@@ -93,6 +104,13 @@ fn by_remote_id(library: &Library, source: SourceId) -> BTreeMap<String, u32> {
     items.filter_map(|item| Some((item.details().file?.remote_id, item.id.0))).collect()
 }
 
+/// Makes a mirror private, and leaves all else as it is.
+fn hiding(source: SourceId) -> MirrorPlaylist {
+    let visibility = Some(Visibility::Private.as_str().to_owned());
+    let settings = Some(PlaylistSettings { visibility, ..Default::default() });
+    MirrorPlaylist { source: source.0, settings, keep: ENTRIES_MAX as u32, items: Vec::new() }
+}
+
 /// Entries before the first difference keep their numbers, so a room that plays them keeps its
 /// position.
 fn updates(
@@ -106,15 +124,21 @@ fn updates(
     let description = cut(list.comment, DESCRIPTION_BYTES_MAX);
     let before: Vec<u32> =
         known.iter().flat_map(|mirror| mirror.entries.iter()).map(|entry| entry.item.0).collect();
-    if before == songs
-        && known.is_some_and(|mirror| mirror.name == name && mirror.description == description)
-    {
+    let visibility = if list.is_public { Visibility::Public } else { Visibility::Private };
+    let has_settings = |mirror: &Playlist| {
+        mirror.name == name && mirror.description == description && mirror.visibility == visibility
+    };
+    if before == songs && known.is_some_and(has_settings) {
         return Vec::new();
     }
 
     let same = before.iter().zip(songs).take_while(|(old, new)| old == new).count();
-    let settings =
-        PlaylistSettings { name: Some(name), description: Some(description), ..Default::default() };
+    let settings = PlaylistSettings {
+        name: Some(name),
+        description: Some(description),
+        visibility: Some(visibility.as_str().to_owned()),
+        ..Default::default()
+    };
     let update = |keep: usize| MirrorPlaylist {
         source: source.0,
         settings: Some(settings.clone()),
