@@ -150,7 +150,7 @@ def remove(house: Household, machine: Machine) -> None:
     house.tell(f"  {at} removes {machine}")
     at.jam("cluster", "remove", name)
 
-    # The host keeps their logins and the party's link, and a friend keeps neither.
+    # The host keeps their logins. Builds below level 25 also let the host's link stay.
     if machine is not house.host:
         house.people[machine.owner].forget_logins()
         revoke_printed_link(house, machine)

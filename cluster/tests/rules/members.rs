@@ -1,5 +1,7 @@
 //! Clusters that grow and shrink while they work.
 
+mod keys;
+
 use std::fs;
 use std::time::Duration;
 

@@ -74,6 +74,12 @@ impl AppPasswords {
         self.tokens.remove_all(person);
     }
 
+    /// Ends everybody's app passwords. API tokens stay, since no key reveals them.
+    pub fn end_passwords(&mut self) {
+        self.by_person.clear();
+        self.owners.clear();
+    }
+
     fn take_passwords(&mut self, person: PersonId) -> Vec<AppPassword> {
         let all = self.by_person.remove(&person).unwrap_or_default();
         for password in &all {

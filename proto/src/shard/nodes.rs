@@ -86,6 +86,9 @@ impl Shard {
         }
 
         self.replacements.insert(remove.node_id, Holder::Vacant);
+        if current != Holder::Vacant {
+            self.core.rules.storage.retire_keys(self);
+        }
         Outcome::Vacant
     }
 

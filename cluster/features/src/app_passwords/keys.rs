@@ -1,11 +1,12 @@
 //! The keys from which app passwords are derived, and which encrypt scrobbling tokens and links.
 //! Nodes pass them to each other directly, so no log or backup has them.
 //!
-//! Podcast subscriptions have keys of their own, which open nothing else. So those can be kept
-//! beside a backup.
+//! The addresses of feeds and stations have keys of their own, which open nothing else. So those
+//! can be kept beside a backup.
 //!
-//! A cluster normally has one. Two nodes may each create a first key at the same time, so nodes
-//! keep the union of what they have seen, and each password names its key. That needs no consensus.
+//! A cluster normally has one for each [key epoch](Shard::key_epoch), and so makes a new one after
+//! it has removed a node. Two nodes may each create one at the same time, so nodes keep the union
+//! of what they have seen, and each secret names its key. That needs no consensus.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -34,7 +35,8 @@ use super::AppPasswords;
 use super::secret::Key;
 use crate::changes::Changes;
 
-const KEYS_MAX: usize = 256;
+/// Each removal of a node may add a key, and the old ones are kept for backups.
+const KEYS_MAX: usize = 10_000;
 const EXCHANGE_TIMEOUT: Duration = Duration::from_secs(2);
 const CHECK_INTERVAL: Duration = Duration::from_secs(2);
 
@@ -60,7 +62,7 @@ impl Purpose {
     fn name(self) -> &'static str {
         match self {
             Self::Apps => "app passwords",
-            Self::Feeds => "podcast subscriptions",
+            Self::Feeds => "feeds and stations",
         }
     }
 }
@@ -79,8 +81,8 @@ impl Keys {
         Self { changes, purpose: Purpose::Apps, ring, writing: Arc::default() }
     }
 
-    /// The keys of podcast subscriptions.
-    pub(super) fn for_feeds(changes: Changes) -> Self {
+    /// The keys of the addresses of feeds and stations.
+    pub fn for_feeds(changes: Changes) -> Self {
         Self { purpose: Purpose::Feeds, ..Self::new(changes) }
     }
 
@@ -101,8 +103,12 @@ impl Keys {
         secret: &str,
         context: &str,
     ) -> Result<SealedSecret, ApiError> {
-        let key = self.replicated_key().await?;
-        Ok(SealedSecret { key: key.id(), sealed: key.seal(secret, context) })
+        Ok(self.replicated_key().await?.sealed_secret(secret, context))
+    }
+
+    /// Decrypts a secret without asking the other nodes.
+    pub(crate) fn unseal_here(&self, secret: &SealedSecret, context: &str) -> Option<String> {
+        self.ring.load().get(&secret.key)?.unseal(&secret.sealed, context)
     }
 
     /// Decrypts a secret from the log. Returns `None` if it is lost, because a majority lacks its
@@ -112,13 +118,11 @@ impl Keys {
         secret: &SealedSecret,
         context: &str,
     ) -> Result<Option<String>, ApiError> {
-        let key = || self.ring.load().get(&secret.key).copied();
-        let is_settled = key().is_some() || self.synchronize().await?;
-        match key() {
-            Some(key) => Ok(key.unseal(&secret.sealed, context)),
-            None if is_settled => Ok(None),
-            None => Err(ApiError::NoQuorum),
+        let is_settled = self.opens(secret) || self.synchronize().await?;
+        if !is_settled && !self.opens(secret) {
+            return Err(ApiError::NoQuorum);
         }
+        Ok(self.unseal_here(secret, context))
     }
 
     /// Fetches the keys that this node has missed, for as long as it is polled.
@@ -133,7 +137,7 @@ impl Keys {
                         && state.scrobbling().sealing_keys().all(has)
                         && state.people().link_keys().all(has)
                 }
-                Purpose::Feeds => state.subscriptions().sealing_keys().all(has),
+                Purpose::Feeds => state.address_keys().all(has),
             };
             drop(state);
 
@@ -144,13 +148,18 @@ impl Keys {
         }
     }
 
-    /// Returns a key that a majority of the voters has on disk. Creates one if this node has none.
-    pub(super) async fn replicated_key(self: &Arc<Self>) -> Result<Key, ApiError> {
+    /// Returns a key that a majority of the voters has on disk, and that no removed node has known.
+    /// Creates one if this node has none.
+    pub(crate) async fn replicated_key(self: &Arc<Self>) -> Result<Key, ApiError> {
         let this = self.clone();
         in_own_task(async move {
+            // Another node may have acknowledged a removal.
+            this.changes.people.catch_up().await?;
+            let epoch = this.epoch();
+
             this.load().await?;
-            let known = this.ring.load().values().next().copied();
-            let key = known.unwrap_or_else(|| Key(rand::random()));
+            let known = this.ring.load().values().find(|key| key.is_of_epoch(epoch)).copied();
+            let key = known.unwrap_or_else(|| Key::random(epoch));
             this.store(vec![key]).await?;
 
             if !this.synchronize().await? {
@@ -165,7 +174,7 @@ impl Keys {
 
     /// Exchanges keys with all members but edges. Returns whether a majority of the voters now has
     /// this node's.
-    pub(super) async fn synchronize(&self) -> Result<bool, ApiError> {
+    pub(crate) async fn synchronize(&self) -> Result<bool, ApiError> {
         self.load().await?;
 
         let mut members = self.changes.group.status().members;
@@ -194,10 +203,28 @@ impl Keys {
 
         let links = self.changes.forwarder.links();
         let mut request = links.request(self.to_wire());
+        // A removed node stays in the membership for a moment.
+        if self.changes.group.read(|state| state.is_superseded(member.id)) {
+            return None;
+        }
+
         self.changes.group.sign(member.id, request.metadata_mut()).ok()?;
         let mut client = AppKeysClient::new(links.to(&member.addresses.peers).ok()?);
         let answer = timeout(EXCHANGE_TIMEOUT, client.exchange(request)).await.ok()?.ok()?;
-        Some(from_wire(answer.get_ref()))
+        self.accept(answer.get_ref()).await.ok()
+    }
+
+    /// Returns the keys that another node has sent. If that node knows of a later removal, this one
+    /// catches up first, so that it never passes a new key on to the removed node.
+    async fn accept(&self, sent: &AppKeyRing) -> Result<Vec<Key>, ApiError> {
+        if sent.key_epoch > self.epoch() {
+            self.changes.people.catch_up().await?;
+        }
+        Ok(sent.keys.iter().filter_map(|key| Key::parse(key)).collect())
+    }
+
+    fn epoch(&self) -> i64 {
+        self.changes.group.read(Shard::key_epoch)
     }
 
     /// Adds the file's keys to those in memory.
@@ -242,7 +269,7 @@ impl Keys {
     fn to_wire(&self) -> AppKeyRing {
         let ring = self.ring.load();
         let keys = ring.values().map(|key| Bytes::copy_from_slice(&key.0)).collect();
-        AppKeyRing { keys, for_feeds: self.purpose == Purpose::Feeds }
+        AppKeyRing { keys, for_feeds: self.purpose == Purpose::Feeds, key_epoch: self.epoch() }
     }
 }
 
@@ -251,13 +278,9 @@ impl AppKeys for AppPasswords {
     async fn exchange(&self, request: Request<AppKeyRing>) -> Result<Response<AppKeyRing>, Status> {
         self.changes.group.admit(request.metadata())?;
         let own = if request.get_ref().for_feeds { &self.feed_keys } else { &self.keys };
-        own.store(from_wire(request.get_ref())).await?;
+        own.store(own.accept(request.get_ref()).await?).await?;
         Ok(Response::new(own.to_wire()))
     }
-}
-
-fn from_wire(ring: &AppKeyRing) -> Vec<Key> {
-    ring.keys.iter().filter_map(|key| Key::parse(key)).collect()
 }
 
 /// Skips damaged lines. Their keys are then fetched like any others that are missing.

@@ -2,7 +2,8 @@
 //! the tokens of scrobbling services. Stored passwords and tokens depend on every constant here.
 
 use jam_proto::ids::DeviceId;
-use jam_proto::people::secrets::digest;
+use jam_proto::people::secrets::{digest, key_id};
+use jam_proto::wire::log::v1::SealedSecret;
 use md5::{Digest, Md5};
 use ring::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 
@@ -14,15 +15,30 @@ const GROUP_LETTERS: usize = 5;
 
 /// A secret key. It has no `Debug`, so that it can't be logged.
 #[derive(Clone, Copy)]
-pub(super) struct Key(pub [u8; 32]);
+pub(crate) struct Key(pub [u8; 32]);
 
 impl Key {
+    /// A new key. After the first epoch it begins with its epoch, so that every copy of it tells
+    /// whether it is retired. The other 192 bits are random.
+    pub fn random(epoch: i64) -> Self {
+        let mut bytes: [u8; 32] = rand::random();
+        if epoch != 0 {
+            bytes[..size_of::<i64>()].copy_from_slice(&epoch.to_be_bytes());
+        }
+        Self(bytes)
+    }
+
+    /// Whether it may be used for new secrets. Until a node is removed, any key may.
+    pub fn is_of_epoch(&self, epoch: i64) -> bool {
+        epoch == 0 || self.0.starts_with(&epoch.to_be_bytes())
+    }
+
     pub fn parse(bytes: &[u8]) -> Option<Self> {
         bytes.try_into().ok().map(Self)
     }
 
     pub fn id(&self) -> u64 {
-        u128::from_le_bytes(digest("jam 2026-12-27 app key", &self.0)) as u64
+        key_id(&self.0)
     }
 
     pub fn password(&self, salt: &[u8; 16]) -> String {
@@ -33,9 +49,14 @@ impl Key {
         groups.join("-")
     }
 
+    /// Encrypts a secret for the log.
+    pub fn sealed_secret(&self, secret: &str, context: &str) -> SealedSecret {
+        SealedSecret { key: self.id(), sealed: self.seal(secret, context) }
+    }
+
     /// Returns a random nonce followed by the ciphertext. [`Self::unseal`] needs the same
     /// `context`.
-    pub fn seal(&self, secret: &str, context: &str) -> Vec<u8> {
+    fn seal(&self, secret: &str, context: &str) -> Vec<u8> {
         let nonce: [u8; NONCE_LEN] = rand::random();
         let mut text = secret.as_bytes().to_vec();
         self.cipher()

@@ -276,7 +276,9 @@ async fn new_machines_take_over_the_accounts_of_lost_ones_only_on_an_operators_w
     let anns_new = Home::new("pi");
     let (_host, link) = anns_new.silent(&[&invite_as("ann")]).await;
     assert_eq!(anns_new.jam(&["whoami"])["name"], "ann");
-    assert_eq!(link["link"].as_str().map(path_of), first["link"].as_str().map(path_of));
+    assert_eq!(link["room"], first["room"]);
+    let paths = [&link, &first].map(|party| path_of(text(&party["link"])));
+    assert_ne!(paths[0], paths[1], "the removed machine knew the first link");
     voters(&bob, 3).await;
 
     cats.crash();

@@ -7,6 +7,7 @@ use crate::ids::{Origin, SessionId};
 use crate::node_id;
 use crate::phrase::Phrase;
 use crate::replay::rules;
+use crate::shard::erasures::Erasable;
 use crate::shard::lifetimes::Lifetimes;
 use crate::shard::sessions::{Session, Sessions};
 use crate::shard::stamps::EpochStart;
@@ -60,6 +61,18 @@ rules! {
     fn stored_phrase(phrase: &Phrase) -> Vec<u8> {
         ..PHRASES => Vec::new(),
         _ => phrase.to_stored(),
+    }
+
+    /// The keys that a removed node knew stayed in use.
+    fn retire_keys(shard: &mut Shard) {
+        ..PRIVATE => (),
+        _ => shard.retire_keys(),
+    }
+
+    /// Only deleted people, and playlists that their owners erased, were counted.
+    fn count_erasure(shard: &mut Shard, before: &Erasable, outcome: &Outcome) {
+        ..PRIVATE => (),
+        _ => shard.count_erasure(before, outcome),
     }
 
     /// Every entry of a snapshot had its song.
