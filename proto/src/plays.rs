@@ -10,6 +10,7 @@ mod outside;
 mod pool;
 mod retention;
 pub mod scrobbling;
+mod secrecy;
 mod wire;
 
 use std::sync::Arc;
@@ -21,9 +22,11 @@ pub use self::history::{History, Play};
 pub use self::month::Month;
 pub use self::pool::split;
 pub use self::retention::Caps;
+pub use self::secrecy::{Place, Secrecy};
 use crate::author::Author;
 pub(crate) use crate::author::key_of;
 use crate::ids::RoomCode;
+use crate::time::SharedTime;
 use crate::wire::v1::PrivacySettings;
 
 /// How much of an entry a person must hear for a play.
@@ -31,7 +34,8 @@ pub const COUNTS_AFTER_MS: u64 = 30_000;
 /// Spans in one report.
 pub const BATCH_SPANS_MAX: usize = 100;
 
-const DEFAULT_PRIVACY: PrivacySettings = PrivacySettings { history: true, listening_now: false };
+const DEFAULT_PRIVACY: PrivacySettings =
+    PrivacySettings { history: true, listening_now: false, private_plays_reported: false };
 
 /// All plays. A person's key is an id without the name, or the name of somebody without a login.
 /// The default key stands for all who were forgotten.
@@ -47,6 +51,17 @@ pub struct Plays {
     last_outside: u64,
     /// How long downloads play without contact, or `None` for the default.
     lease_secs: Option<u32>,
+    /// Since when operators' reports include private listening, or `None` while they do not.
+    private_reported_from: Option<SharedTime>,
+}
+
+/// One person's play.
+#[derive(Clone, Copy, Debug)]
+pub struct Listened<'a> {
+    /// The key of that person.
+    pub listener: &'a Author,
+    /// What they heard.
+    pub play: Play,
 }
 
 /// The plays of one room. They outlive it.
@@ -64,6 +79,12 @@ impl RoomPlays {
     /// The history of each listener.
     pub fn histories(&self) -> impl Iterator<Item = &History> {
         self.histories.values().map(AsRef::as_ref)
+    }
+
+    pub(crate) fn listened(&self) -> impl Iterator<Item = Listened<'_>> {
+        let histories = self.histories.iter();
+        histories
+            .flat_map(|(listener, all)| all.iter().map(move |play| Listened { listener, play }))
     }
 }
 
@@ -97,10 +118,13 @@ impl Plays {
 
     /// A person's privacy settings.
     pub fn privacy(&self, person: &Author) -> PrivacySettings {
-        self.privacy.get(&key_of(person)).copied().unwrap_or(DEFAULT_PRIVACY)
+        let own = self.privacy.get(&key_of(person)).copied().unwrap_or(DEFAULT_PRIVACY);
+        PrivacySettings { private_plays_reported: self.private_reported_from.is_some(), ..own }
     }
 
+    /// Stores the settings that are the person's own.
     pub(crate) fn set_privacy(&mut self, key: Author, settings: PrivacySettings) {
+        let settings = PrivacySettings { private_plays_reported: false, ..settings };
         if settings == DEFAULT_PRIVACY {
             self.privacy.remove(&key);
         } else {
@@ -167,13 +191,15 @@ impl Plays {
     }
 
     /// Deletes a person's history in a room. If the room is shared, the plays move to the history
-    /// of all who were forgotten.
+    /// of all who were forgotten, except what its owner heard while it was personal.
     fn anonymize(&mut self, code: &RoomCode, key: &Author) {
         let Some(own) = self.history(code, key).cloned() else { return };
 
-        let is_shared = |room: &RoomPlays| !room.is_personal || room.owner != *key;
-        if *code != RoomCode::OUTSIDE && self.rooms.get(code).is_some_and(is_shared) {
-            self.edit(code, &Author::default(), |all| all.absorb(&own));
+        let room = &self.rooms[code];
+        let is_owner = room.owner == *key;
+        if *code != RoomCode::OUTSIDE && !(is_owner && room.is_personal) {
+            let shared = if is_owner { own.without_personal() } else { own };
+            self.edit(code, &Author::default(), |all| all.absorb(&shared));
         }
 
         self.edit(code, key, |history| *history = History::default());

@@ -100,6 +100,48 @@ impl Cap {
     }
 }
 
+/// A setting that is `off` until an operator turns it `on`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Toggle {
+    /// Every account may make links with which people register.
+    AccountsInvite,
+    /// Operators' reports include the private listening from now on.
+    ReportPrivatePlays,
+}
+
+impl Toggle {
+    /// Every toggle.
+    pub const ALL: &[Self] = &[Self::AccountsInvite, Self::ReportPrivatePlays];
+
+    /// The name of its setting.
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::AccountsInvite => "accounts-invite",
+            Self::ReportPrivatePlays => "report-private-plays",
+        }
+    }
+
+    /// What it does while it is on.
+    pub const fn about(self) -> &'static str {
+        match self {
+            Self::AccountsInvite => "every account may invite new accounts",
+            Self::ReportPrivatePlays => "reports include private listening from now on",
+        }
+    }
+
+    pub(crate) fn named(name: &str) -> Option<Self> {
+        Self::ALL.iter().copied().find(|toggle| toggle.name() == name)
+    }
+
+    fn parse_value(self, value: &str) -> Result<bool, InvalidClusterSetting> {
+        match value {
+            "on" => Ok(true),
+            "off" | DEFAULT => Ok(false),
+            _ => Err(InvalidClusterSetting(format!("`{}` must be `on` or `off`", self.name()))),
+        }
+    }
+}
+
 /// An unknown setting, or a value that it can't have.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
@@ -109,6 +151,7 @@ pub struct InvalidClusterSetting(String);
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Settings {
     caps: [Option<usize>; Cap::ALL.len()],
+    toggles: [bool; Toggle::ALL.len()],
     is_store_primary: bool,
     store_id: Option<u64>,
 }
@@ -122,6 +165,11 @@ impl Settings {
     /// Whether an operator has given the cap a value.
     pub fn is_set(&self, cap: Cap) -> bool {
         self.caps[cap as usize].is_some()
+    }
+
+    /// Whether an operator has turned a toggle on.
+    pub fn is_on(&self, toggle: Toggle) -> bool {
+        self.toggles[toggle as usize]
     }
 
     /// The default of a cap. The defaults of the supporting caps grow with the caps on people and
@@ -197,8 +245,15 @@ impl Settings {
             return self.with_home(value).ok_or_else(invalid);
         }
 
+        if let Some(toggle) = Toggle::named(name) {
+            self.toggles[toggle as usize] = toggle.parse_value(value)?;
+            return Ok(self);
+        }
+
         let Some(&cap) = Cap::ALL.iter().find(|cap| cap.name() == name) else {
-            let names: Vec<_> = Cap::ALL.iter().map(|cap| cap.name()).collect();
+            let caps = Cap::ALL.iter().map(|cap| cap.name());
+            let toggles = Toggle::ALL.iter().map(|toggle| toggle.name());
+            let names: Vec<_> = caps.chain(toggles).collect();
             return Err(InvalidClusterSetting(format!(
                 "there is no such setting; use {} or {SONGS_HOME}",
                 names.join(", ")
@@ -217,6 +272,13 @@ impl Settings {
             if self.is_set(cap) {
                 let value = self.cap(cap).to_string();
                 settings.push(log::ClusterSetting { name: cap.name().to_owned(), value });
+            }
+        }
+
+        for &toggle in Toggle::ALL {
+            if self.is_on(toggle) {
+                let name = toggle.name().to_owned();
+                settings.push(log::ClusterSetting { name, value: "on".to_owned() });
             }
         }
 

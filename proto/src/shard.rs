@@ -10,11 +10,13 @@ mod commands;
 mod contexts;
 mod derived;
 mod dispatch;
+mod erasures;
 mod eviction;
 mod features;
 mod gains;
 mod hooks;
 mod hostings;
+mod key_epoch;
 pub(crate) mod levels;
 mod library;
 mod lifetimes;
@@ -90,7 +92,10 @@ pub struct Shard {
     machines: OrdMap<u64, log::Machine>,
     /// The public key of each machine's authority, by node id.
     machine_keys: OrdMap<u64, Vec<u8>>,
-    hostings: Hostings,
+    /// See [`Self::key_epoch`].
+    key_epoch: i64,
+    /// The erasures that neither the people nor the trash count.
+    other_erasures: u64,
     /// The cluster's ancestry, or `None` unless a recovery or a restore founded it.
     lineage: Option<log::Lineage>,
 }
@@ -112,6 +117,7 @@ pub struct Core {
     lifetimes: Lifetimes,
     holdings: Holdings,
     people: People,
+    hostings: Hostings,
     library: Library,
     tracks: OrdMap<TrackId, Arc<Track>>,
     /// The tags of each committed track, which its queue entries share.
@@ -208,6 +214,7 @@ impl Shard {
     /// Snapshots and recorded histories have no phrases.
     pub fn apply_phrased(&mut self, term: u64, entry: &log::LogEntry) -> Applied {
         let times = self.stamp(term, entry);
+        let erasable = self.erasable(entry);
         self.features.playlists.expire_trash(&mut CoreEditor(&mut self.core), times.aged);
         let sources_before =
             matches!(entry.op, Some(Op::Library(_))).then(|| self.core.library.sources.clone());
@@ -226,13 +233,14 @@ impl Shard {
                     &mut applied,
                 );
             }
-            Some(Op::People(_)) => self.hostings.forget_deleted(&self.core.people),
+            Some(Op::People(_)) => self.core.hostings.forget_deleted(&self.core.people),
             _ => {}
         }
 
         let has_source_changed =
             sources_before.is_some_and(|before| before != self.core.library.sources);
         self.settle_features(has_source_changed, times, &mut applied);
+        self.core.rules.storage.count_erasure(self, &erasable, &applied.outcome);
         applied
     }
 

@@ -75,6 +75,32 @@ async fn expect_reports(owner: &Jam) {
     assert!(paid.contains("holder,plays,left_out,amount\nAda,2,0,7.51\nBo,2,0,2.50"), "{paid}");
 }
 
+#[tokio::test(start_paused = true)]
+async fn a_report_has_the_offline_plays_of_others_only_from_the_setting_on() {
+    let stage = Stage::start(&[]).await;
+    stage.cluster.wait_for_level().await;
+    let [ann, bob] = ["ann", "bob"].map(|name| stage.person(name));
+    let song = ann.column("id", "search zebra --type song").await.remove(0);
+    let bob_hears = async |number: u64, at_unix: i64| {
+        let plays = vec![ReportedPlay { id: song.clone(), at_unix, heard_ms: 60_000 }];
+        let batch = PlayBatch { sender: "phone".into(), number, plays, user: "bob".into() };
+        OfflineClient::new(stage.cluster.channel(1)).record(batch).await.expect("it is recorded");
+    };
+
+    let earlier_unix = stage.cluster.date() - 600;
+    bob_hears(1, earlier_unix).await;
+    assert_eq!(ann.rows("report plays").await, Vec::<Value>::new());
+    assert_eq!(bob.row("privacy").await["private_plays_reported"], false);
+
+    ann.done("cluster settings report-private-plays on").await;
+    assert_eq!(bob.row("privacy").await["private_plays_reported"], true);
+    sleep(Duration::from_secs(10)).await;
+    bob_hears(2, earlier_unix + 300).await;
+    bob_hears(3, stage.cluster.date()).await;
+    assert_eq!(bob.rows("recent").await.len(), 3);
+    assert_eq!(ann.row("report plays").await["listeners"], 1);
+}
+
 fn numbers(list: &Value, field: &str) -> Vec<i64> {
     list.as_array().expect("a list").iter().map(|row| row[field].as_i64().expect(field)).collect()
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use super::{COUNTS_AFTER_MS, Month};
+use super::{COUNTS_AFTER_MS, Month, Secrecy};
 use crate::library::ItemId;
 use crate::room::LeftOut;
 
@@ -29,6 +29,8 @@ pub struct Play {
     /// When it reached the cluster, if that was long after `at_unix`, which is only a device's
     /// claim. Otherwise 0.
     pub reported_unix: u32,
+    /// Who may learn of it.
+    pub secrecy: Secrecy,
 }
 
 /// Plays and monthly counts in flat vectors, which snapshots share until the next change.
@@ -53,7 +55,16 @@ pub(crate) struct BatchId {
 
 impl Play {
     pub(crate) fn new(entry: u64, item: ItemId, at_unix: u32) -> Self {
-        Self { entry, item, at_unix, listeners: 0, longest_ms: 0, heard_ms: 0, reported_unix: 0 }
+        Self {
+            entry,
+            item,
+            at_unix,
+            listeners: 0,
+            longest_ms: 0,
+            heard_ms: 0,
+            reported_unix: 0,
+            secrecy: Secrecy::default(),
+        }
     }
 
     /// Whether it was heard for long enough.
@@ -77,11 +88,21 @@ impl Play {
     /// Adds up the plays of one room: one for each entry, and one for each month and song. Months
     /// come first.
     pub fn merged(plays: impl Iterator<Item = Self>) -> Vec<Self> {
+        Self::summed_by(plays, |play| {
+            let month_and_item = (play.entry == 0).then_some((play.at_unix, play.item));
+            (play.entry, month_and_item)
+        })
+    }
+
+    /// Adds up monthly counts to store them. Those that different people may see stay apart.
+    fn merged_months(counts: impl Iterator<Item = Self>) -> Vec<Self> {
+        Self::summed_by(counts, |count| (count.at_unix, count.item, count.secrecy))
+    }
+
+    fn summed_by<Key: Ord>(plays: impl Iterator<Item = Self>, key: fn(&Self) -> Key) -> Vec<Self> {
         let mut sums = BTreeMap::<_, Self>::new();
         for play in plays.filter(Self::counts) {
-            let month_and_item = (play.entry == 0).then_some((play.at_unix, play.item));
-            let key = (play.entry, month_and_item);
-            sums.entry(key).and_modify(|sum| sum.add(play)).or_insert(play);
+            sums.entry(key(&play)).and_modify(|sum| sum.add(play)).or_insert(play);
         }
         sums.into_values().collect()
     }
@@ -93,6 +114,7 @@ impl Play {
         self.listeners = self.listeners.saturating_add(other.listeners);
         self.longest_ms = self.longest_ms.max(other.longest_ms);
         self.heard_ms = self.heard_ms.saturating_add(other.heard_ms);
+        self.secrecy = self.secrecy.strictest(other.secrecy);
     }
 }
 
@@ -144,6 +166,7 @@ impl History {
         let play = &mut self.plays[index];
         play.at_unix = play.at_unix.min(new.at_unix);
         play.reported_unix = play.reported_unix.max(new.reported_unix);
+        play.secrecy = play.secrecy.strictest(new.secrecy);
         play.heard_ms = play.heard_ms.saturating_add(fresh_ms);
         play.longest_ms = play.heard_ms.try_into().unwrap_or(u32::MAX);
         play.listeners = if play.heard_ms >= COUNTS_AFTER_MS { 1 } else { 0 };
@@ -159,7 +182,7 @@ impl History {
         });
 
         let all = self.months.drain(..).chain(monthly);
-        self.months = Play::merged(all.filter(|count| count.month() >= Some(first)));
+        self.months = Play::merged_months(all.filter(|count| count.month() >= Some(first)));
         self.plays.shrink_to_fit();
     }
 
@@ -167,7 +190,7 @@ impl History {
     /// So are `covered` and `batches`, which only deduplicate that person's reports.
     pub(super) fn absorb(&mut self, other: &Self) {
         self.plays = Play::merged(self.plays.iter().chain(&other.plays).copied());
-        self.months = Play::merged(self.months.iter().chain(&other.months).copied());
+        self.months = Play::merged_months(self.months.iter().chain(&other.months).copied());
     }
 
     /// The index of an entry's play, or else the index at which it belongs. `plays` is sorted by

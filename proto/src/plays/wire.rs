@@ -1,8 +1,8 @@
 //! Plays in snapshots.
 
-use super::{BatchId, History, Play, Plays};
+use super::{BatchId, History, Place, Play, Plays, Secrecy};
 use crate::author::Author;
-use crate::convert::Malformed;
+use crate::convert::{Malformed, instant};
 use crate::ids::RoomCode;
 use crate::library::ItemId;
 use crate::wire::log::v1 as log;
@@ -32,13 +32,16 @@ impl Plays {
             privacy: privacy.collect(),
             last_outside: self.last_outside,
             lease_secs: self.lease_secs,
+            private_reported_from: self.private_reported_from.map(|from| from.0),
         }
     }
 
     pub(crate) fn from_wire(wire: &log::PlaysSnapshot) -> Result<Self, Malformed> {
+        let reported_from = wire.private_reported_from.map(|from| instant("a setting", from));
         let mut plays = Self {
             last_outside: wire.last_outside,
             lease_secs: wire.lease_secs,
+            private_reported_from: reported_from.transpose()?,
             ..Self::default()
         };
 
@@ -54,8 +57,8 @@ impl Plays {
         }
 
         for stored in &wire.privacy {
-            let settings =
-                PrivacySettings { history: stored.history, listening_now: stored.listening_now };
+            let log::StoredPrivacy { history, listening_now, .. } = *stored;
+            let settings = PrivacySettings { history, listening_now, ..Default::default() };
             plays.set_privacy(read_key(stored.person.as_ref())?, settings);
         }
         Ok(plays)
@@ -110,12 +113,33 @@ fn read_history(stored: &log::StoredHistory) -> Result<History, Malformed> {
 }
 
 fn write_play(play: &Play) -> log::StoredPlay {
-    let Play { entry, item, at_unix, listeners, longest_ms, heard_ms, reported_unix } = *play;
-    log::StoredPlay { entry, item: item.0, at_unix, listeners, longest_ms, heard_ms, reported_unix }
+    log::StoredPlay {
+        entry: play.entry,
+        item: play.item.0,
+        at_unix: play.at_unix,
+        listeners: play.listeners,
+        longest_ms: play.longest_ms,
+        heard_ms: play.heard_ms,
+        reported_unix: play.reported_unix,
+        place: play.secrecy.place as u32,
+        is_reportable: play.secrecy.is_reportable,
+    }
 }
 
 fn read_play(stored: &log::StoredPlay) -> Play {
-    let log::StoredPlay { entry, item, at_unix, listeners, longest_ms, heard_ms, reported_unix } =
-        *stored;
-    Play { entry, item: ItemId(item), at_unix, listeners, longest_ms, heard_ms, reported_unix }
+    let place = match stored.place {
+        0 => Place::Open,
+        1 => Place::Private,
+        _ => Place::Personal,
+    };
+    Play {
+        entry: stored.entry,
+        item: ItemId(stored.item),
+        at_unix: stored.at_unix,
+        listeners: stored.listeners,
+        longest_ms: stored.longest_ms,
+        heard_ms: stored.heard_ms,
+        reported_unix: stored.reported_unix,
+        secrecy: Secrecy { place, is_reportable: stored.is_reportable },
+    }
 }

@@ -10,6 +10,7 @@ use crate::event::EventKind;
 use crate::level::FeatureLevel as Level;
 use crate::library::LOOKED_UP_LYRICS;
 use crate::rules::Setting;
+use crate::settings::Toggle;
 use crate::speakers::house::House;
 use crate::wire::log::v1 as log;
 use crate::wire::v1 as wire;
@@ -27,6 +28,7 @@ pub fn needed(op: &Op) -> Level {
         Op::Plays(change) => needed_for_plays(change),
 
         // For each operation, the arms are in descending order of their levels.
+        Op::SetSetting(setting) if Toggle::named(&setting.name).is_some() => Level::PRIVATE,
         Op::SetMachineKey(_) | Op::SetHosting(_) => Level::MACHINES,
         Op::EndOutage(_) => Level::RESUME,
         Op::ClockEpoch(epoch) if epoch.stopped_at.is_some() => Level::RESUME,
@@ -111,6 +113,7 @@ fn needed_for_people(change: &log::PeopleChange) -> Level {
         ) => Level::PEOPLE,
         Some(IdentityLogIn(_) | Link(_) | Unlink(_)) => Level::DAILY,
         Some(SetOperator(_)) => Level::OPERATORS,
+        Some(Visit(_)) => Level::PRIVATE,
     };
 
     let is_login_after_reset = matches!(kind, Some(LogIn(admit)) if admit.password.is_empty());
@@ -132,6 +135,7 @@ fn needed_for_library(change: &log::LibraryChange) -> Level {
         ChangeOrder(change) => needed_for_order(change),
         ChangeSchedule(change) => needed_for_schedule(change),
         ChangeLive(change) => needed_for_live(change),
+        ChangeStations(change) => needed_for_stations(change),
 
         CreateApiToken(_) | RevokeApiToken(_) => Level::API_TOKENS,
         ChangeSubscription(_) | UpdateSubscription(_) => Level::SUBSCRIPTIONS,
@@ -144,12 +148,6 @@ fn needed_for_library(change: &log::LibraryChange) -> Level {
             use log::scrobbling_change::Kind::*;
             match change.kind {
                 None | Some(Add(_) | Remove(_) | SetLastfmKey(_) | Settle(_)) => Level::COLLECTION,
-            }
-        }
-        ChangeStations(change) => {
-            use log::change_stations::Kind::*;
-            match change.kind {
-                None | Some(Add(_) | Edit(_) | Remove(_)) => Level::LIVE,
             }
         }
         SetLoudness(_) => Level::MASTERED,
@@ -220,8 +218,20 @@ fn needed_for_live(change: &log::ChangeLive) -> Level {
     use log::change_live::Kind::*;
     let Some(kind) = &change.kind else { return Level::LIVE };
     match kind {
+        Start(start) if start.sealed.is_some() => Level::PRIVATE,
         PlayClip(_) => Level::DOORBELL,
         Start(_) | End(_) | SenderGone(_) | Failed(_) | EndInterruption(_) => Level::LIVE,
+    }
+}
+
+fn needed_for_stations(change: &log::ChangeStations) -> Level {
+    use log::change_stations::Kind::*;
+    let Some(kind) = &change.kind else { return Level::LIVE };
+    match kind {
+        Seal(_) => Level::PRIVATE,
+        Add(new) if new.stations.iter().any(|station| station.sealed.is_some()) => Level::PRIVATE,
+        Edit(edit) if edit.sealed.is_some() => Level::PRIVATE,
+        Add(_) | Edit(_) | Remove(_) => Level::LIVE,
     }
 }
 

@@ -2,6 +2,7 @@
 
 mod checks;
 mod renames;
+mod stays;
 
 use imbl::OrdSet;
 
@@ -62,6 +63,7 @@ impl Shard {
         let idle_guests = change.idle_guests.iter().map(|id| PersonId::from_wire(id));
         let idle_guests = idle_guests.collect::<Result<Vec<_>, _>>()?;
         let mut events = self.evict_for(&request, &idle_guests, times);
+        let link = self.prepare_date(&request, change.now_unix, times.stamp);
         let uploads = self.core.rules.people.uploads_erased_by(self, &request);
         let mut applied = self.apply_request(request.clone(), change.expires_unix, times);
 
@@ -74,7 +76,7 @@ impl Shard {
                 // Without a valid id of a host, only the machine is recorded.
                 let host = PersonId::from_wire(&hosting.host).ok();
                 // The rights of the party's host do not depend on a machine.
-                let host = host.filter(|host| !self.hostings.is_host(*host));
+                let host = host.filter(|host| !self.core.hostings.is_host(*host));
                 self.core.people.record_invite_of(hosting.node, *id, host);
             }
             if let Some(log::people_change::Kind::Invite(invite)) = &change.kind
@@ -85,7 +87,7 @@ impl Shard {
             }
             self.core.people.record_registration(&request.change);
             if change.now_unix != 0 {
-                self.core.people.record_date(&request.change, times.aged, change.now_unix);
+                self.record_date(&request, link, change.now_unix, times);
             }
         }
 
@@ -150,6 +152,7 @@ impl Shard {
         }
 
         let registration = self.first_registration(&request);
+        let logout = self.core.rules.people.logout_made_by(&self.core, &request);
         let context = Context {
             now: times.aged,
             rules: &self.core.rules.accounts,
@@ -163,6 +166,14 @@ impl Shard {
             && outcome.is_ok()
         {
             self.features.speakers.share_with_invited(&self.core, invite, device);
+        }
+        if let Some(logout) = logout
+            && outcome.is_ok()
+        {
+            self.features.logouts.record(logout);
+        }
+        for person in effects.revoked {
+            self.core.rules.people.revoke_scrobbling(self, person);
         }
         if let Some(person) = effects.reset {
             self.core.rules.playlists.end_invitations_of(&mut self.features.playlists, person);

@@ -3,7 +3,7 @@
 use super::Shard;
 use super::weight::MIB_BYTES;
 use crate::convert::Malformed;
-use crate::settings::{Cap, Settings};
+use crate::settings::{Cap, Settings, Toggle};
 use crate::wire::log::v1 as log;
 
 impl Shard {
@@ -30,6 +30,9 @@ impl Shard {
         let changed = self.core.settings.with(&setting.name, &setting.value);
         self.core.settings = changed.map_err(|_| Malformed::Missing("a valid cluster setting"))?;
         self.sessions.set_limit(self.core.settings.cap(Cap::Sessions));
+
+        let reports_private = self.core.settings.is_on(Toggle::ReportPrivatePlays);
+        self.features.plays.report_private_from(reports_private.then_some(self.core.last_stamp));
         Ok(())
     }
 

@@ -48,7 +48,9 @@ impl Shard {
             lineage: self.lineage.clone(),
             machines: self.machines.values().cloned().collect(),
             machine_keys: self.machine_keys_to_wire(),
-            hostings: self.hostings.to_wire(),
+            key_epoch: self.key_epoch,
+            other_erasures: self.other_erasures,
+            hostings: self.core.hostings.to_wire(),
 
             rooms: rooms.collect(),
             rooms_used: core.lifetimes.used.values().map(|used| used.0).collect(),
@@ -84,6 +86,8 @@ impl Shard {
             epoch: snapshot.epoch.unwrap_or_default(),
             succession: snapshot.succession.as_ref().map(Succession::from_wire).unwrap_or_default(),
             next_node: snapshot.next_node,
+            key_epoch: snapshot.key_epoch,
+            other_erasures: snapshot.other_erasures,
             lineage: snapshot.lineage.clone(),
             ..Self::default()
         };
@@ -115,7 +119,7 @@ impl Shard {
         for key in &snapshot.machine_keys {
             shard.set_machine_key(key)?;
         }
-        shard.hostings.read(&snapshot.hostings)?;
+        shard.core.hostings.read(&snapshot.hostings)?;
 
         shard.read_features(snapshot)?;
         for lost in &snapshot.lost {

@@ -63,6 +63,12 @@ impl Run for PrivacyArgs {
                 "other accounts see the song that you hear, and your plays count in Popular",
                 "other accounts do not see the song that you hear, and your plays do not count in Popular",
             ),
+            row(
+                "report-private-plays",
+                now.private_plays_reported,
+                "the operators have set their reports to include what you hear in private, without your name",
+                "the operators' reports leave out what you hear in private rooms, offline and in apps",
+            ),
         ];
         options.output().show(|| json!(now), || text::table(&rows));
         Ok(())

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use jam_engine::error::api_error::ApiError;
-use jam_proto::settings::{Cap, SONGS_HOME, Settings};
+use jam_proto::settings::{Cap, SONGS_HOME, Settings, Toggle};
 use jam_proto::shard::{Outcome, Shard};
 use jam_proto::wire::log::v1::ClusterSetting;
 use jam_proto::wire::log::v1::log_entry::Op;
@@ -65,7 +65,7 @@ impl ClusterService {
     }
 }
 
-/// Lists every setting with its current value: the caps, and then the songs' home.
+/// Lists every setting with its current value: the caps, the toggles, and the songs' home.
 fn describe(shard: &Shard) -> Vec<ClusterSettingState> {
     let settings = shard.settings();
     let caps = Cap::ALL.iter().map(|&cap| ClusterSettingState {
@@ -76,6 +76,14 @@ fn describe(shard: &Shard) -> Vec<ClusterSettingState> {
         about: format!("the cap on {}", cap.unit()),
     });
 
+    let toggles = Toggle::ALL.iter().map(|&toggle| ClusterSettingState {
+        name: toggle.name().to_owned(),
+        value: if settings.is_on(toggle) { "on" } else { "off" }.to_owned(),
+        is_default: !settings.is_on(toggle),
+        used: None,
+        about: toggle.about().to_owned(),
+    });
+
     let home = ClusterSettingState {
         name: SONGS_HOME.to_owned(),
         value: settings.songs_home().to_owned(),
@@ -83,5 +91,5 @@ fn describe(shard: &Shard) -> Vec<ClusterSettingState> {
         used: None,
         about: "where songs are kept: nodes or store".to_owned(),
     };
-    caps.chain([home]).collect()
+    caps.chain(toggles).chain([home]).collect()
 }

@@ -71,7 +71,7 @@ impl Watcher {
         hello: WatchHello,
     ) -> impl Stream<Item = Result<Message, Status>> + Send + use<> {
         let arrival = self.group.read(|shard| {
-            shard.guest_access().arrival_revision(shard.core(), self.who.person(), &self.room)
+            shard.guest_access().first_revision_seen_by(shard.core(), self.who.person(), &self.room)
         });
         let needs_snapshot = self.cursor < arrival.map_or(FIRST_REVISION, |revision| revision.0);
         let has_history = arrival.is_none();
@@ -104,7 +104,7 @@ struct Source {
     hello: Option<WatchHello>,
     /// Whether the watcher has no revision to continue from, and has not been sent a snapshot yet.
     needs_snapshot: bool,
-    /// False if the watcher is a guest who may lack the beginning of the history.
+    /// False if the watcher may lack the beginning of the history.
     has_history: bool,
     /// Whether the room's last event, which closes it, has been taken.
     is_closed: bool,
@@ -232,7 +232,7 @@ impl Source {
         }
         *cursor = room.revision().0;
         self.has_history = group.read(|shard| {
-            shard.guest_access().arrival_revision(shard.core(), who.person(), code).is_none()
+            shard.guest_access().first_revision_seen_by(shard.core(), who.person(), code).is_none()
                 || shard.room(code).is_some_and(|whole| Arc::ptr_eq(whole, &room))
         });
 

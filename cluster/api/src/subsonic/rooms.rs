@@ -149,8 +149,10 @@ fn new_songs(
     let mut known: BTreeSet<TrackId> =
         queue_of(view, room).iter().map(|entry| entry.track).collect();
     if meant == Meant::AsWholeList || tracks.iter().flatten().any(|track| known.contains(track)) {
-        let history = room.history_at(view.now.max(room.last_effective()));
-        known.extend(history.iter().map(|entry| entry.track));
+        let state = &view.state;
+        let seen = state.guest_access().room_seen_by(state.core(), view.user.id(), room.code());
+        let history = seen.map(|seen| seen.history_at(view.now.max(room.last_effective())));
+        known.extend(history.iter().flatten().map(|entry| entry.track));
     }
 
     let mut seen_ids = BTreeSet::new();

@@ -82,7 +82,7 @@ impl Reader {
     }
 
     /// The plays of a room, summed over its listeners.
-    pub fn in_room<'a>(&self, code: &'a RoomCode) -> impl Iterator<Item = Heard<'a>> + use<'a> {
+    fn in_room<'a>(&self, code: &'a RoomCode) -> impl Iterator<Item = Heard<'a>> + use<'a> {
         self.state
             .guest_access()
             .plays_seen_by(self.state.core(), self.state.plays(), self.user.id(), code)

@@ -7,7 +7,7 @@ use jam_engine::error::api_error::ApiError;
 use jam_proto::ids::RoomCode;
 use jam_proto::library::{Item, ItemId};
 use jam_proto::people::Denial;
-use jam_proto::plays::split;
+use jam_proto::plays::{Listened, Play, split};
 use jam_proto::rules::Role;
 use jam_proto::wire::log::v1::ItemDetails;
 use jam_proto::wire::v1::{self as wire, PlayReport, PoolShare};
@@ -24,7 +24,7 @@ impl Reader {
     pub fn report(&self, asked: &wire::PlayReportRequest) -> Result<PlayReport, ApiError> {
         let period = period(asked.from_unix, asked.to_unix)?;
         let codes = self.reported(&asked.room)?;
-        let all = codes.iter().flat_map(|code| self.in_room(code));
+        let all = codes.iter().flat_map(|code| self.lines_of(code));
         let mut heard: Vec<_> = all.filter(|heard| is_in(&period, &heard.play)).collect();
         heard.retain(|heard| !self.is_private_episode(heard.play.item));
 
@@ -50,6 +50,17 @@ impl Reader {
         heard.sort_by_key(|heard| heard.play.at_unix);
         let page = heard.into_iter().skip(offset as usize).take(EXPORT_PAGE);
         PlayReport { lines: page.map(|heard| self.line(heard)).collect(), ..PlayReport::default() }
+    }
+
+    /// The plays of a room that the caller's reports include.
+    pub fn reported_in<'a>(&'a self, code: &'a RoomCode) -> Vec<Listened<'a>> {
+        self.state.plays().reported_to(self.state.view(), &self.user, self.operates, code)
+    }
+
+    /// The reported plays of a room, summed over its listeners.
+    fn lines_of<'a>(&'a self, code: &'a RoomCode) -> impl Iterator<Item = Heard<'a>> {
+        let plays = self.reported_in(code).into_iter().map(|listened| listened.play);
+        Play::merged(plays).into_iter().map(move |play| Heard { room: code, play })
     }
 
     /// The room that was asked for, or all that the caller may report on.

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use jam_proto::author::Author;
 use jam_proto::ids::RoomCode;
 use jam_proto::library::ItemId;
-use jam_proto::plays::{Month, Play};
+use jam_proto::plays::{Listened, Month, Play};
 use jam_proto::wire::log::v1::ItemDetails;
 use jam_proto::wire::v1::{CountedSong, CountedSongs, PlayCounting};
 
@@ -48,15 +48,7 @@ impl Reader {
             .collect();
 
         let mut tally = Tally::new(rules, songs.len());
-        for listener in BTreeSet::from_iter(self.state.plays().listeners()) {
-            let mut heard = Vec::new();
-            for (code, history) in self.state.plays().of(listener) {
-                for play in history.iter().filter(Play::counts) {
-                    if let Some(indexes) = by_line.get(&line_key(code, &play)) {
-                        heard.push(listens(&play, *indexes));
-                    }
-                }
-            }
+        for (listener, heard) in self.listens_by_listener(&by_line) {
             // The default author holds the plays of deleted people.
             if *listener == Author::default() {
                 tally.add_forgotten(heard);
@@ -72,6 +64,25 @@ impl Reader {
             song.weight = total.weight;
         }
         CountedSongs { songs }
+    }
+
+    /// Splits the lines of a report into the plays of each listener.
+    fn listens_by_listener<'a>(
+        &'a self,
+        by_line: &BTreeMap<LineKey<'a>, Indexes>,
+    ) -> BTreeMap<&'a Author, Vec<Listens>> {
+        let rooms: BTreeSet<&RoomCode> = by_line.keys().map(|(code, ..)| *code).collect();
+        let mut by_listener = BTreeMap::<_, Vec<_>>::new();
+        for code in rooms {
+            for Listened { listener, play } in self.reported_in(code) {
+                if play.counts()
+                    && let Some(indexes) = by_line.get(&line_key(code, &play))
+                {
+                    by_listener.entry(listener).or_default().push(listens(&play, *indexes));
+                }
+            }
+        }
+        by_listener
     }
 
     pub fn details(&self, id: ItemId) -> ItemDetails {

@@ -165,15 +165,26 @@ fn criteria(
     // A radio whose seed was deleted continues like autoplay.
     let (taste, basis) = match seed.and_then(|seed| seeds(smart, state, &viewer, seed).ok()) {
         Some(items) => (Taste::of(items.iter().map(|item| item.id.0)), Basis::Seed),
-        None => taste_in_turn(state, &recent_entries(room, now), present, radio.picks),
+        None => taste_in_turn(state, room, &known_entries(state, room, now), present, radio.picks),
     };
     Some(Criteria::new(state, room, now, viewer, taste, basis))
+}
+
+/// A room's recent entries. While others may read the reasons for its picks, these leave out what
+/// it played as a personal room.
+fn known_entries(state: &Shard, room: &Room, now: SharedTime) -> Vec<Entry> {
+    if tastes::has_only_its_owner(room) {
+        return recent_entries(room, now);
+    }
+    let seen = state.guest_access().room_seen_by(state.core(), None, room.code());
+    seen.map(|seen| recent_entries(&seen, now)).unwrap_or_default()
 }
 
 /// The taste of the person whose turn it is, or else that of the room's last songs. The turn
 /// follows from the replicated number of picks, so a new leader continues the round.
 fn taste_in_turn(
     state: &Shard,
+    room: &Room,
     recent: &[Entry],
     present: &BTreeSet<Author>,
     picks: u64,
@@ -184,7 +195,7 @@ fn taste_in_turn(
         .filter(|person| has_added(person) || tastes::is_known(state, person))
         .collect();
     if let Some(&person) = known.get(picks as usize % known.len().max(1)) {
-        let mut taste = tastes::of_person(state, person);
+        let mut taste = tastes::in_room(state, person, room);
         let added = recent.iter().filter(|entry| entry.added_by == *person);
         for song in tastes::songs_of(state, added) {
             taste.list(song);

@@ -176,7 +176,7 @@ fn first_pick(
         _ => (seed, title(state, &viewer, seed, &items[0])),
     };
     let (taste, basis) = match seed {
-        Selection::Library => (tastes::of_person(state, person), Basis::People),
+        Selection::Library => (tastes::in_room(state, person, room), Basis::People),
         _ => (Taste::of(items.iter().map(|item| item.id.0)), Basis::Seed),
     };
 

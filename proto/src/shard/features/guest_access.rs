@@ -1,8 +1,10 @@
 //! Limits what the guests of a room can see. A room hides the songs that it played before they
-//! came, and the sources that are not meant for them.
+//! came, and the sources that are not meant for them. A personal room hides its past from accounts
+//! too.
 
 mod context;
 mod history;
+mod personal;
 mod sources;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -17,6 +19,7 @@ use crate::convert::{Malformed, instant};
 use crate::event::{Entry, Event, EventKind};
 use crate::ids::{EntryId, PersonId, Revision, RoomCode};
 use crate::library::SourceId;
+use crate::room::Room;
 use crate::rules::MemberChange;
 use crate::shard::Core;
 use crate::time::SharedTime;
@@ -38,19 +41,25 @@ pub struct GuestAccess(OrdMap<RoomCode, RoomGuests>);
 struct RoomGuests {
     /// The restricted sources that the owner has opened.
     open: BTreeSet<SourceId>,
-    /// The members who came as guests. Some may have registered since.
+    /// The members who came as guests, or into a personal room. Some guests may have registered
+    /// since.
     arrivals: OrdMap<PersonId, Arrival>,
+    /// When the room was opened, if it is or was personal. It stands for the arrival of all who
+    /// have none.
+    opening: Option<Arrival>,
     /// The history as of the last arrival. Each entry has the revision of the first arrival that
     /// found it there, because entry ids are not in play order.
     played: BTreeMap<EntryId, Revision>,
 }
 
-/// The state of a room at the time when a guest became a member.
+/// The state of a room at the time when somebody became a member.
 #[derive(Clone, Copy, Debug, PartialEq)]
 struct Arrival {
     revision: Revision,
     next_entry: EntryId,
     at: SharedTime,
+    /// Such an arrival also holds for an account.
+    is_in_personal_room: bool,
 }
 
 impl Feature for GuestAccess {
@@ -71,8 +80,7 @@ impl Feature for GuestAccess {
         self.0.remove(code);
     }
 
-    /// When the person came into each room as a guest, in shared time. They may have registered
-    /// since.
+    /// When the person came into each room as a guest, or into a personal room, in shared time.
     fn export(&self, _: &Core, user: &User) -> Vec<Field> {
         let User::Person(id) = user else { return Vec::new() };
         let arrivals = self.0.iter().filter_map(|(code, guests)| {
@@ -106,7 +114,7 @@ impl GuestAccess {
         }
     }
 
-    /// When a guest of the room came.
+    /// When the room's history begins for a person, unless they see all of it.
     pub(super) fn arrival_time(
         &self,
         core: &Core,
@@ -128,17 +136,24 @@ impl GuestAccess {
         sounding.entry.filter(|entry| !core.is_track_outside(&scope, entry.track))
     }
 
-    /// A guest's arrival in a room, or `None` if this person is not a guest there.
+    /// The arrival with which a room's history begins for a person, or `None` if they see all of
+    /// it.
     fn arrival(
         &self,
         core: &Core,
         person: Option<PersonId>,
         code: &RoomCode,
     ) -> Option<(&RoomGuests, Arrival)> {
-        let id = person?;
         let guests = self.0.get(code)?;
-        let arrival = *guests.arrivals.get(&id)?;
-        core.is_guest(id).then_some((guests, arrival))
+        if let Some(id) = person
+            && let Some(own) = guests.arrivals.get(&id)
+            && (own.is_in_personal_room || core.is_guest(id))
+        {
+            return Some((guests, *own));
+        }
+
+        let opening = guests.opening?;
+        if personal::is_creator(core.room(code)?, person) { None } else { Some((guests, opening)) }
     }
 
     /// Does nothing unless the person is a guest who has no arrival in this room yet.
@@ -150,21 +165,18 @@ impl GuestAccess {
         at: SharedTime,
     ) {
         let Some(id) = person.id() else { return };
-        if !core.is_guest(id) || self.arrival(core, Some(id), code).is_some() {
+        let has_arrived = self.0.get(code).is_some_and(|guests| guests.arrivals.contains_key(&id));
+        if !core.is_guest(id) || has_arrived {
             return;
         }
 
-        let room = &core.rooms[code];
-        let revision = room.revision();
-        let next_entry = room.next_entry_at(at);
         self.edit(code, |guests| {
-            let since = |entry| (entry, guests.played.get(&entry).copied().unwrap_or(revision));
-            guests.played = room.history_at(at).iter().map(|entry| since(entry.id)).collect();
-            guests.arrivals.insert(id, Arrival { revision, next_entry, at })
+            let arrival = guests.arrive(&core.rooms[code], at);
+            guests.arrivals.insert(id, arrival)
         });
     }
 
-    fn erase_arrival(&mut self, code: &RoomCode, person: &Author) {
+    pub(in crate::shard) fn erase_arrival(&mut self, code: &RoomCode, person: &Author) {
         if let Some(id) = person.id() {
             self.edit(code, |guests| guests.arrivals.remove(&id));
         }
@@ -175,7 +187,7 @@ impl GuestAccess {
     fn edit<T>(&mut self, code: &RoomCode, edit: impl FnOnce(&mut RoomGuests) -> T) {
         let mut guests = self.0.remove(code).unwrap_or_default();
         edit(&mut guests);
-        if !guests.open.is_empty() || !guests.arrivals.is_empty() {
+        if !guests.open.is_empty() || !guests.arrivals.is_empty() || guests.opening.is_some() {
             self.0.insert(code.clone(), guests);
         }
     }
@@ -183,9 +195,7 @@ impl GuestAccess {
     fn to_wire(&self) -> Vec<log::StoredGuestAccess> {
         let arrival = |(guest, arrival): (&PersonId, &Arrival)| log::StoredArrival {
             guest: guest.to_wire(),
-            revision: arrival.revision.0,
-            next_entry: arrival.next_entry.0,
-            at: arrival.at.0,
+            ..arrival.to_wire()
         };
         let played = |(entry, revision): (&EntryId, &Revision)| log::PlayedBefore {
             entry: entry.0,
@@ -197,6 +207,7 @@ impl GuestAccess {
             open_sources: guests.open.iter().map(|id| id.0).collect(),
             arrivals: guests.arrivals.iter().map(arrival).collect(),
             played: guests.played.iter().map(played).collect(),
+            opening: guests.opening.map(Arrival::to_wire),
         });
         rooms.collect()
     }
@@ -211,15 +222,44 @@ impl GuestAccess {
             }
 
             for arrival in &stored.arrivals {
-                let revision = Revision(arrival.revision);
-                let next_entry = EntryId(arrival.next_entry);
-                let at = instant("a guest's arrival", arrival.at)?;
                 let guest = PersonId::from_wire(&arrival.guest)?;
-                guests.arrivals.insert(guest, Arrival { revision, next_entry, at });
+                guests.arrivals.insert(guest, Arrival::from_wire(arrival)?);
             }
+            guests.opening = stored.opening.as_ref().map(Arrival::from_wire).transpose()?;
 
             rooms.0.insert(RoomCode::parse(&stored.room)?, guests);
         }
         Ok(rooms)
+    }
+}
+
+impl RoomGuests {
+    /// Notes what the room has played by now, and returns the arrival from which that is hidden.
+    fn arrive(&mut self, room: &Room, at: SharedTime) -> Arrival {
+        let revision = room.revision();
+        let since = |entry| (entry, self.played.get(&entry).copied().unwrap_or(revision));
+        self.played = room.history_at(at).iter().map(|entry| since(entry.id)).collect();
+        Arrival { revision, next_entry: room.next_entry_at(at), at, is_in_personal_room: false }
+    }
+}
+
+impl Arrival {
+    fn to_wire(self) -> log::StoredArrival {
+        log::StoredArrival {
+            guest: Vec::new(),
+            revision: self.revision.0,
+            next_entry: self.next_entry.0,
+            at: self.at.0,
+            is_in_personal_room: self.is_in_personal_room,
+        }
+    }
+
+    fn from_wire(stored: &log::StoredArrival) -> Result<Self, Malformed> {
+        Ok(Self {
+            revision: Revision(stored.revision),
+            next_entry: EntryId(stored.next_entry),
+            at: instant("a guest's arrival", stored.at)?,
+            is_in_personal_room: stored.is_in_personal_room,
+        })
     }
 }

@@ -1,5 +1,7 @@
 //! Applies changes of plays, and checks what devices claim against what their room played.
 
+pub(in crate::shard) mod readers;
+
 use std::ops::{Deref, Range};
 
 use super::export::Field;
@@ -15,9 +17,8 @@ use crate::error_code::ErrorCode;
 use crate::ids::{EntryId, RoomCode, TrackId};
 use crate::library::{Item, ItemId};
 use crate::limits::PIECES_MAX;
-use crate::plays::{BATCH_SPANS_MAX, BatchId, COUNTS_AFTER_MS, Play, Plays, key_of};
+use crate::plays::{BATCH_SPANS_MAX, BatchId, COUNTS_AFTER_MS, Place, Play, Plays, key_of};
 use crate::room::Room;
-use crate::rules::Role;
 use crate::shard::Core;
 use crate::shard::answers::{Proposal, Sender};
 use crate::time::{Flicks, SharedTime};
@@ -110,25 +111,6 @@ impl Plays {
         Ok(None)
     }
 
-    /// Whether somebody may read the report of a room's plays. Its owner and operators may, even
-    /// after the room was closed.
-    pub fn may_report(
-        &self,
-        core: &Core,
-        user: &Author,
-        operates: bool,
-        code: &RoomCode,
-    ) -> Result<(), Denial> {
-        let owner = match (core.room(code), self.room(code)) {
-            (Some(room), _) => room.owner().map(key_of),
-            (None, Some(closed)) => Some(closed.owner.clone()),
-            (None, None) => return Err(Denial::RoomUnknown),
-        };
-
-        let owns = *user != Author::default() && owner == Some(key_of(user));
-        if owns || operates { Ok(()) } else { Err(Denial::NeedsRole(Role::Owner)) }
-    }
-
     /// Updates those of the sender's privacy settings that the request gives. Once the table is
     /// full, a sender without a login is refused.
     fn change_privacy(
@@ -182,6 +164,8 @@ impl Plays {
                 let at_unix = record.now_unix.saturating_sub(age_secs);
                 let play = Play::new(first_entry.0, item, at_unix.clamp(0, u32::MAX.into()) as u32);
                 let play = cx.rules.playback.with_report_time(play, record.now_unix);
+                let place = readers::place_at(cx.view(), &room, span.start);
+                let play = cx.rules.playback.with_secrecy(play, self.secrecy_at(place, span.start));
                 self.add_heard_span(cx, &code, &key, play, span);
             }
         }
@@ -240,11 +224,12 @@ impl Plays {
         // A song that the sender may not use is ignored.
         let plays = report.plays.iter().filter_map(|claim| {
             let item = cx.view().item_for(&viewer, ItemId::parse(&claim.id)?).ok()?;
-            Some(
-                cx.rules
-                    .playback
-                    .with_report_time(reported(claim, item, report.now_unix), report.now_unix),
-            )
+            let play = reported(claim, item, report.now_unix);
+            let play = cx.rules.playback.with_report_time(play, report.now_unix);
+
+            let age_ms = report.now_unix.saturating_sub(play.at_unix.into()).saturating_mul(1000);
+            let secrecy = self.secrecy_at(Place::Personal, now.as_millis().saturating_sub(age_ms));
+            Some(cx.rules.playback.with_secrecy(play, secrecy))
         });
         let plays: Vec<Play> = plays.collect();
 

@@ -14,6 +14,7 @@ use crate::room::Room;
 use crate::settings::Cap;
 use crate::shard::features::View;
 use crate::shard::features::guest_access::GuestAccess;
+use crate::shard::features::logouts::Logout;
 use crate::shard::{Applied, Core, Shard, Times};
 use crate::time::SharedTime;
 
@@ -73,6 +74,18 @@ rules! {
         _ => core.end_displaced_links(displaced, times),
     }
 
+    /// Nothing recorded why a login had ended.
+    fn logout_made_by(core: &Core, request: &Request) -> Option<Logout> {
+        ..PRIVATE => None,
+        _ => Logout::made_by(&core.people, request),
+    }
+
+    /// Scrobbling outlasted a new password.
+    fn revoke_scrobbling(shard: &mut Shard, person: PersonId) {
+        ..PRIVATE => (),
+        _ => shard.features.scrobbling.revoke_tokens(person),
+    }
+
     /// Every guest was forgotten at their logout.
     fn guest_kept_at_logout(shard: &Shard, request: &Request) -> Option<PersonId> {
         ..LOGOUTS => None,
@@ -85,10 +98,14 @@ rules! {
         _ => shard.uploads_erased_by(request),
     }
 
-    /// The arrivals of guests were not recorded.
+    /// The arrivals of guests were not recorded. Later, accounts saw a personal room's whole past.
     fn follow_arrivals(access: &mut GuestAccess, core: &Core, code: &RoomCode, event: &Event) {
         ..HOUSEHOLD => (),
-        _ => access.follow_arrivals(core, code, event),
+        ..PRIVATE => access.follow_arrivals(core, code, event),
+        _ => {
+            access.follow_arrivals(core, code, event);
+            access.follow_personal_room(&core.rooms[code], event);
+        },
     }
 
     /// Guests saw all sources of a room's owner.

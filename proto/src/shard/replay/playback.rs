@@ -4,7 +4,7 @@ use crate::author::Author;
 use crate::event::{Event, EventKind};
 use crate::ids::{EntryId, RoomCode};
 use crate::library::radio::Radio;
-use crate::plays::Play;
+use crate::plays::{Play, Secrecy};
 use crate::replay::rules;
 use crate::room::Room;
 use crate::shard::features::live::settle;
@@ -50,6 +50,12 @@ rules! {
     fn with_report_time(play: Play, now_unix: i64) -> Play {
         ..COLLECTION => play,
         _ => plays::with_report_time(play, now_unix),
+    }
+
+    /// A play did not say how private it was.
+    fn with_secrecy(play: Play, secrecy: Secrecy) -> Play {
+        ..PRIVATE => play,
+        _ => Play { secrecy, ..play },
     }
 
     /// The reason for a pick had no phrase.

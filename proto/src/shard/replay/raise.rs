@@ -9,6 +9,7 @@ use crate::people::{Kind, People};
 use crate::quality::Quality;
 use crate::room::Room;
 use crate::shard::features::guest_access::Recheck;
+use crate::shard::features::plays::readers::presumed_place;
 use crate::shard::{Applied, Shard, Times};
 use crate::wire::log::v1::RaiseLevel;
 use crate::wire::log::v1::log_entry::Op;
@@ -36,6 +37,10 @@ impl Shard {
         }
         if has_reached(FeatureLevel::MASTERED) {
             applied.gone.extend(self.drop_mp3_renditions());
+        }
+        if has_reached(FeatureLevel::PRIVATE) {
+            super::library::loans::end_loans(&mut self.core);
+            self.make_listening_private(times);
         }
     }
 
@@ -73,6 +78,17 @@ impl Shard {
         self.room_editor().with_guest_access(|guest_access, cx| {
             guest_access.settle_guest_access(cx, Recheck::All, times, applied);
         });
+    }
+
+    /// Gives the stored plays their secrecy, and hides the past of personal rooms from those who
+    /// may enter them.
+    fn make_listening_private(&mut self, times: Times) {
+        let core = &self.core;
+        self.features.plays.place_all(|code, plays| presumed_place(core, code, plays));
+        for (_, room) in core.rooms() {
+            let at = times.without_lead().effective_in(room);
+            self.features.guest_access.hide_personal_past(room, at);
+        }
     }
 
     /// Drops the renditions of all MP3s, and returns the blobs that no track has any more.

@@ -1,5 +1,7 @@
 //! Counting plays, their retention, and what is left of a forgotten person.
 
+mod secrecy;
+
 use jam_proto::author::Author;
 use jam_proto::command::{Command, Rejection};
 use jam_proto::crossfade::{self, Audible, Neighbours};

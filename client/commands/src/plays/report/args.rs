@@ -28,7 +28,7 @@ pub(crate) enum ReportVerb {
 
 #[derive(Args, Debug)]
 pub(crate) struct PlaysArgs {
-    /// A room [default: all that you own, or every room for an operator]
+    /// A room [default: all that you own, and for an operator all that are not private]
     #[arg(value_name = "ROOM")]
     pub room: Option<String>,
     #[command(flatten)]

@@ -1,16 +1,18 @@
-//! For a guest, a room's history begins with their arrival.
+//! For a guest, a room's history begins with their arrival. In a room that is or was
+//! [personal](super::personal), the same holds for accounts.
 
 use std::sync::Arc;
 
 use super::GuestAccess;
+use super::personal::{is_creator, is_personal};
 use crate::author::Author;
 use crate::ids::{EntryId, PersonId, Revision, RoomCode, TrackId};
-use crate::plays::{History, Play, Plays, key_of};
+use crate::plays::{Place, Play, Plays, key_of};
 use crate::room::Room;
 use crate::shard::{Core, Times};
 
 impl GuestAccess {
-    /// Whether an entry of a room had ended when this person arrived as a guest.
+    /// Whether an entry of a room had ended when this person arrived.
     pub fn is_before_arrival(
         &self,
         core: &Core,
@@ -23,15 +25,36 @@ impl GuestAccess {
         })
     }
 
-    /// The room's revision when a guest arrived. They are sent only the events after it. Returns
-    /// `None` if the person is not a guest of the room.
-    pub fn arrival_revision(
+    /// The room's revision when a person arrived, or `None` if they see its whole history.
+    pub(in crate::shard) fn arrival_revision(
         &self,
         core: &Core,
         person: Option<PersonId>,
         code: &RoomCode,
     ) -> Option<Revision> {
         self.arrival(core, person, code).map(|(_, arrival)| arrival.revision)
+    }
+
+    /// The revision after which a person is sent a room's events, or `None` if they may get all.
+    pub fn first_revision_seen_by(
+        &self,
+        core: &Core,
+        person: Option<PersonId>,
+        code: &RoomCode,
+    ) -> Option<Revision> {
+        let room = core.room(code)?;
+        if self.sees_no_past(core, person, room) {
+            return Some(room.revision());
+        }
+        self.arrival_revision(core, person, code)
+    }
+
+    /// Whether somebody looks into another's personal room without having arrived there, as the
+    /// owner of a borrowed speaker does.
+    fn sees_no_past(&self, core: &Core, person: Option<PersonId>, room: &Room) -> bool {
+        is_personal(room)
+            && !is_creator(room, person)
+            && self.arrival(core, person, room.code()).is_none()
     }
 
     /// A room as it is shown to somebody who may enter it. A guest's copy follows all later events,
@@ -43,9 +66,13 @@ impl GuestAccess {
         code: &RoomCode,
     ) -> Option<Arc<Room>> {
         let room = core.room(code)?;
-        let is_hidden = |entry| self.is_before_arrival(core, person, code, entry);
-        let arrival = self.arrival(core, person, code);
-        let shortened = arrival.and_then(|(_, arrival)| room.without_past(arrival.at, is_hidden));
+        let shortened = if self.sees_no_past(core, person, room) {
+            room.without_past(core.last_stamp.min(room.last_effective()), |_| true)
+        } else {
+            let is_hidden = |entry| self.is_before_arrival(core, person, code, entry);
+            let arrived = self.arrival_time(core, person, code);
+            arrived.and_then(|at| room.without_past(at, is_hidden))
+        };
         Some(shortened.map_or_else(|| room.clone(), Arc::new))
     }
 
@@ -57,27 +84,39 @@ impl GuestAccess {
         person: Option<PersonId>,
         code: &RoomCode,
     ) -> Vec<Play> {
-        let histories = plays.room(code).into_iter().flat_map(|room| room.histories());
-        let mut merged = Play::merged(histories.flat_map(History::iter));
-        let is_guest = person.is_some_and(|id| core.is_guest(id));
-        if !is_guest {
-            return merged;
-        }
+        let all = plays.listened_in(core, code).map(|listened| listened.play);
+        Play::merged(all.filter(self.play_filter(core, plays, person, code)))
+    }
 
-        // A guest sees the entries that they have heard themselves, those that were added since
-        // their arrival, and those that their copy of the room has.
-        let own = plays.history(code, &key_of(&Author::new(person, "")));
+    /// Says which plays of a room a person is shown, if they may enter it or have owned it.
+    pub(in crate::shard) fn play_filter<'a>(
+        &self,
+        core: &Core,
+        plays: &'a Plays,
+        person: Option<PersonId>,
+        code: &RoomCode,
+    ) -> impl Fn(&Play) -> bool + use<'a> {
+        let sees_all = core.room(code).is_some_and(|room| is_creator(room, person));
+        let is_guest = person.is_some_and(|id| core.is_guest(id));
+        let own = person.and_then(|id| plays.history(code, &key_of(&Author::new(Some(id), ""))));
         let arrival = self.arrival(core, person, code).map(|(_, arrival)| arrival);
-        let room = self.room_seen_by(core, person, code);
-        merged.retain(|play| {
+        let room = arrival.and_then(|_| self.room_seen_by(core, person, code));
+
+        move |play| {
+            let is_for_witnesses = is_guest || play.secrecy.place == Place::Personal;
+            if sees_all || !is_for_witnesses {
+                return true;
+            }
+
+            // A person has witnessed the entries that they have heard themselves, those that were
+            // added since their arrival, and those that their copy of the room has.
             if own.is_some_and(|own| own.item_of(play.entry).is_some()) {
                 return true;
             }
             let Some((arrival, room)) = arrival.zip(room.as_ref()) else { return false };
             let entry = EntryId(play.entry);
             entry >= arrival.next_entry || room.entry(entry).is_some()
-        });
-        merged
+        }
     }
 
     /// Whether a track is in a room's queue, or in the part of its history that a person sees.
@@ -95,7 +134,7 @@ impl GuestAccess {
         core.uses.entries_in(track, code) > hidden.count()
     }
 
-    /// Whether *Previous* would take a guest to the time before their arrival.
+    /// Whether *Previous* would take a person to the time before their arrival.
     pub(in crate::shard) fn is_previous_hidden(
         &self,
         core: &Core,

@@ -3,7 +3,7 @@
 //!
 //! The order must not reveal what somebody plays in private. So the plays of others count only in
 //! rooms that are shown to the person, or as a number of listeners that is too large to identify
-//! anybody.
+//! anybody. That number leaves out private listening.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -12,7 +12,7 @@ use jam_proto::author::Author;
 use jam_proto::library::{Group, ItemId};
 use jam_proto::people::Kind;
 use jam_proto::playlists::{Mark, User};
-use jam_proto::plays::{History, Play, Plays};
+use jam_proto::plays::{Play, Plays};
 use jam_proto::shard::Shard;
 use tokio::time::Instant;
 
@@ -37,7 +37,7 @@ pub(super) struct PlayCounts {
     /// The plays that the sums are from.
     counted: Plays,
     valid_until: Option<Instant>,
-    /// How many people have played each song.
+    /// How many people have played each song, other than in private.
     listeners: Counts,
     people: BTreeMap<User, PersonCounts>,
 }
@@ -47,6 +47,8 @@ pub(super) struct PlayCounts {
 struct PersonCounts {
     /// Their own plays.
     own: Counts,
+    /// Those of their own plays that count them among a song's listeners.
+    shared: Counts,
     /// All plays in the rooms that are shown to them.
     in_rooms: Counts,
 }
@@ -57,8 +59,7 @@ pub(super) struct Preferences<'a> {
     user: User,
     /// The albums and artists that they have saved or follow, by their current ids.
     marked: BTreeSet<Group>,
-    own: &'a Counts,
-    in_rooms: &'a Counts,
+    counts: &'a PersonCounts,
     listeners: &'a Counts,
 }
 
@@ -74,8 +75,8 @@ impl PlayCounts {
         let mut total = 0_usize;
         for person in plays.listeners().collect::<BTreeSet<_>>() {
             let histories = plays.of(person).into_iter().map(|(_, history)| history);
-            total += histories.clone().map(|history| history.iter().count()).sum::<usize>();
-            for item in count(state, histories).into_keys() {
+            total += histories.map(|history| history.iter().count()).sum::<usize>();
+            for item in count_shared(state, person).into_keys() {
                 *self.listeners.entry(item).or_default() += 1;
             }
         }
@@ -98,14 +99,7 @@ impl PlayCounts {
             Mark::Group(group) => Some(state.library().resolve(*group)),
             _ => None,
         });
-        Preferences {
-            state,
-            marked: marked.collect(),
-            user,
-            own: &counts.own,
-            in_rooms: &counts.in_rooms,
-            listeners: &self.listeners,
-        }
+        Preferences { state, marked: marked.collect(), user, counts, listeners: &self.listeners }
     }
 }
 
@@ -117,17 +111,20 @@ impl PersonCounts {
 
         // The key without a name holds the plays of all deleted accounts.
         if *person != Author::default() {
-            let histories = plays.of(person).into_iter().map(|(_, history)| history);
-            counts.own = count(state, histories);
+            let own = plays.of(person).into_iter().flat_map(|(_, history)| history.iter());
+            counts.own = count(state, own);
+            counts.shared = count_shared(state, person);
         }
 
         // Guests do not see what was played before they came.
         let account = person.id().and_then(|id| state.people().get(id));
         let is_guest = account.is_some_and(|account| account.kind == Kind::Guest);
         if !is_guest {
-            let rooms = state.rooms_shown_to(person.id()).filter_map(|(code, _)| plays.room(code));
-            let shared = rooms.filter(|room| !room.is_personal).flat_map(|room| room.histories());
-            counts.in_rooms = count(state, shared);
+            let seen_in =
+                |code| state.guest_access().plays_seen_by(state.core(), plays, person.id(), code);
+            let rooms = state.rooms_shown_to(person.id()).map(|(code, _)| code);
+            let shared = rooms.filter(|code| plays.room(code).is_some_and(|it| !it.is_personal));
+            counts.in_rooms = count(state, shared.flat_map(seen_in));
         }
         counts
     }
@@ -152,20 +149,20 @@ impl Preferences<'_> {
     fn of_file(&self, item: ItemId) -> u64 {
         let count_in = |counts: &Counts| counts.get(&item).copied().unwrap_or(0);
         let playlists = self.state.playlists();
-        let own_plays = count_in(self.own);
+        let own_plays = count_in(&self.counts.own);
         let mut own = own_plays.saturating_add(playlists.imported_plays(&self.user, item));
         if playlists.likes(&self.user, item) {
             own = own.saturating_add(LIKE_PLAYS);
         }
 
         let mut other_listeners = count_in(self.listeners);
-        if own_plays > 0 {
+        if count_in(&self.counts.shared) > 0 {
             other_listeners = other_listeners.saturating_sub(1);
         }
         if other_listeners < LISTENERS_MIN {
             other_listeners = 0;
         }
-        let others = other_listeners.saturating_add(count_in(self.in_rooms));
+        let others = other_listeners.saturating_add(count_in(&self.counts.in_rooms));
 
         (u64::from(own) << OWN_SHIFT) | u64::from(others)
     }
@@ -176,10 +173,15 @@ impl Preferences<'_> {
     }
 }
 
-/// Sums the plays of each song in these histories.
-fn count<'a>(state: &Shard, histories: impl Iterator<Item = &'a History>) -> Counts {
+/// Sums those of a person's plays that may influence the order for others.
+fn count_shared(state: &Shard, person: &Author) -> Counts {
+    count(state, state.plays().shared_by(state.core(), person, None).into_iter().flatten())
+}
+
+/// Sums the plays of each song.
+fn count(state: &Shard, plays: impl Iterator<Item = Play>) -> Counts {
     let mut counts = Counts::new();
-    for play in histories.flat_map(History::iter).filter(Play::counts) {
+    for play in plays.filter(Play::counts) {
         // The item may have been merged into another.
         let Some(item) = state.library().item(play.item) else { continue };
         let count = counts.entry(item.id).or_default();
