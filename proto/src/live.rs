@@ -5,8 +5,10 @@
 //! histories, recaps and older players never see it. Only its start, its end and its holds are
 //! events. The sound travels outside the log, in [chunks](chunk).
 
+mod address;
 pub mod chunk;
 
+pub use self::address::Address;
 use crate::author::Author;
 use crate::convert::{Malformed, instant};
 use crate::ids::{EntryId, RoomCode};
@@ -40,9 +42,8 @@ pub struct Station {
     pub room: RoomCode,
     /// The stream's id, as in [`Live::stream`].
     pub stream: EntryId,
-    /// The station's URL. It may contain a password, so it must never be sent to a client or
-    /// logged.
-    pub url: String,
+    /// The station's address. It must never be sent to a client or logged.
+    pub address: Address,
     /// Who started it.
     pub by: Author,
     /// The delay, as in [`Live::delay_ms`].

@@ -26,6 +26,7 @@ use tonic::{Request, Response, Status};
 
 pub use self::keys::Keys;
 pub use self::login::Credentials;
+pub(crate) use self::secret::Key;
 use crate::changes::{Changes, operation};
 
 /// The `AppPasswords` service, and the authentication of `/rest`.
@@ -59,11 +60,11 @@ impl wire::app_passwords_server::AppPasswords for AppPasswords {
 }
 
 impl AppPasswords {
-    pub fn new(changes: &Changes, keys: Arc<Keys>) -> Arc<Self> {
+    pub fn new(changes: &Changes, keys: Arc<Keys>, feed_keys: Arc<Keys>) -> Arc<Self> {
         Arc::new(Self {
             changes: changes.clone(),
             keys,
-            feed_keys: Arc::new(Keys::for_feeds(changes.clone())),
+            feed_keys,
             recent_logins: login::RecentLogins::default(),
         })
     }
@@ -130,7 +131,6 @@ impl AppPasswords {
     /// Creates a password with a random salt, and returns its short id.
     async fn create(&self, who: &Requester, caller: Caller, name: &str) -> Result<u64, ApiError> {
         check_text("an app password's name", USER_NAME_BYTES_MAX, name)?;
-        self.changes.people.catch_up().await?;
         let key = self.keys.replicated_key().await?;
 
         let salt: [u8; 16] = rand::random();

@@ -14,7 +14,7 @@
 //! | `subscriptions` | Podcast subscriptions, and the fetching of their feeds and episodes |
 //! | `schedules` | Weekly times, announcements and wall texts |
 //! | `stations` | Saved radio stations, and the fetching of those that rooms play |
-//! | `live` | Live sound, and the relay of its chunks |
+//! | `live` | Live sound, the relay of its chunks, and the encryption of stations' addresses |
 //! | `lyrics_lookup` | Looks up missing lyrics at LRCLIB |
 //! | `scrobbling` | Sends plays to ListenBrainz and Last.fm |
 //! | `links` | Links to rooms, and the short codes on walls |

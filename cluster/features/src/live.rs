@@ -1,6 +1,7 @@
 //! Live sound in a node: the `Live` service, the [relay] of its chunks, and the leader's
 //! [watchdog].
 
+pub mod addresses;
 pub mod chunks;
 pub mod relay;
 pub(crate) mod station_client;
@@ -14,7 +15,7 @@ use jam_people::Requester;
 use jam_proto::author::User;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::{EntryId, RoomCode};
-use jam_proto::live::Kind;
+use jam_proto::live::{Address, Kind};
 use jam_proto::phrase;
 use jam_proto::phrase::Phrased;
 use jam_proto::wire::log::v1::change_live::Kind as Change;
@@ -24,6 +25,7 @@ use jam_proto::wire::v1 as wire;
 use jam_proto::wire::v1::live_server::Live;
 use tonic::{Request, Response, Status};
 
+use self::addresses::{Addresses, OwnStation};
 use self::relay::Relay;
 use self::station_client::probe;
 use crate::changes::{Changes, operation};
@@ -34,6 +36,7 @@ type Reply<T> = Result<Response<T>, Status>;
 pub struct LiveService {
     pub changes: Changes,
     pub fetcher: Fetcher,
+    pub addresses: Addresses,
     pub relay: Arc<Relay>,
 }
 
@@ -41,7 +44,7 @@ pub struct LiveService {
 impl Live for LiveService {
     async fn start(&self, request: Request<wire::StartLiveRequest>) -> Reply<wire::StartLiveReply> {
         let who = Requester::of(request.extensions());
-        let stream = start(&self.changes, &self.fetcher, &who, request.into_inner()).await?;
+        let stream = start(self, &who, request.into_inner()).await?;
         Ok(Response::new(wire::StartLiveReply { stream }))
     }
 
@@ -89,11 +92,11 @@ impl Live for LiveService {
 /// Starts live sound for a caller, and returns its stream. A station is tried first, so one that
 /// can't be played changes nothing.
 async fn start(
-    changes: &Changes,
-    fetcher: &Fetcher,
+    service: &LiveService,
     who: &Requester,
     asked: wire::StartLiveRequest,
 ) -> Result<u64, ApiError> {
+    let changes = &service.changes;
     let wire::StartLiveRequest { room, kind, name, url, delay_ms, user, request } = asked;
     let is_named = !name.trim().is_empty();
     let name = if is_named { name } else { "Live sound".to_owned() };
@@ -103,7 +106,7 @@ async fn start(
         (0, Some(kind)) => kind.default_delay_ms(&[]),
         _ => delay_ms,
     };
-    let mut start = StartLive { kind, name, url, delay_ms };
+    let mut start = StartLive { kind, name, url, delay_ms, sealed: None };
 
     let caller = caller(changes, who, &user, request).await?;
     let operation_for = |start: StartLive| {
@@ -116,28 +119,60 @@ async fn start(
     };
 
     let state = changes.current().await?;
-    let is_repeat = state.answer_to(&caller).is_some();
-    if known_kind == Some(Kind::Station) && !is_repeat {
-        let user = User::new(who.person(), &user);
-        let saved = state.stations().stations_of(&user).to_vec();
+    // A repeat is not proposed again, because its address has not been encrypted.
+    if let Some(answer) = state.answer_to(&caller) {
+        return Ok(answer.decode::<EntryId>().0);
+    }
+
+    if known_kind == Some(Kind::Station) {
+        let saved = service.addresses.stations_of(&state, &User::new(who.person(), &user)).await;
 
         // Only somebody who may start the station makes this node fetch it.
         let trial = operation_for(start.clone());
         let own_changes = changes.clone();
         changes.compute(move || own_changes.try_out(state, trial)).await??;
 
-        let url = address::parse(&start.url).map_err(refusal)?;
-        let announced = probe::name(fetcher, &url).await.map_err(unplayable)?;
+        let station = Box::pin(try_station(service, &saved, &start.url)).await?;
+        start.url = station.address.url;
+        start.sealed = station.address.sealed;
         if !is_named {
-            start.name = match saved.into_iter().find(|station| station.url == url.as_str()) {
-                Some(station) => station.name,
-                None => probe::name_or_host(&announced, &url),
-            };
+            start.name = station.name;
         }
     }
 
     let answer = changes.commit(operation_for(start)).await?;
     Ok(answer.decode::<EntryId>().0)
+}
+
+/// A station that plays.
+struct TriedStation {
+    address: Address,
+    /// The name under which it is saved, or else its own.
+    name: String,
+}
+
+async fn try_station(
+    service: &LiveService,
+    saved: &[OwnStation],
+    asked: &str,
+) -> Result<TriedStation, ApiError> {
+    // A list shows the stand-in of an address whose key is missing.
+    let asked = match saved.iter().find(|own| own.stored.url == asked) {
+        Some(own) => service.addresses.open(&own.stored.address()).await?,
+        None => asked.to_owned(),
+    };
+    let url = address::parse(&asked).map_err(refusal)?;
+
+    // The trial may take most of the time that a client waits, so the key is not fetched after it.
+    let mut sealer = service.addresses.sealer(saved);
+    let trial = async { probe::name(&service.fetcher, &url).await.map_err(unplayable) };
+    let (announced, address) = tokio::try_join!(trial, sealer.stored(url.as_str()))?;
+
+    let name = match saved.iter().find(|own| own.url == url.as_str()) {
+        Some(own) => own.stored.name.clone(),
+        None => probe::name_or_host(&announced, &url),
+    };
+    Ok(TriedStation { address, name })
 }
 
 pub(crate) fn unplayable(why: Phrased) -> ApiError {

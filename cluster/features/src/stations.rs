@@ -1,5 +1,6 @@
 //! The `Stations` service: the radio stations that an account has saved.
 
+pub mod sealing;
 pub mod streams;
 
 use base64::Engine;
@@ -12,6 +13,7 @@ use jam_proto::author::User;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::live::URL_BYTES_MAX;
 use jam_proto::phrase;
+use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::change_stations::Kind;
 use jam_proto::wire::log::v1::{
     Caller, ChangeStations, NewStations, SavedStation, StationEdit, library_change,
@@ -23,6 +25,7 @@ use tonic::{Request, Response, Status};
 
 use crate::changes::{Changes, operation};
 use crate::fetching::{expect_may_fetch, refusal};
+use crate::live::addresses::{Addresses, OwnStation, Sealer};
 use crate::live::caller;
 use crate::live::station_client::connect::list_problem;
 use crate::live::station_client::probe;
@@ -32,6 +35,7 @@ type Reply<T> = Result<Response<T>, Status>;
 pub struct StationService {
     pub changes: Changes,
     pub fetcher: Fetcher,
+    pub addresses: Addresses,
 }
 
 #[tonic::async_trait]
@@ -40,7 +44,7 @@ impl Stations for StationService {
         let who = Requester::of(request.extensions());
         let asked = request.into_inner();
         let user = User::new(who.person(), &asked.user);
-        let saved = self.changes.read().await.stations().stations_of(&user).to_vec();
+        let saved = self.addresses.stations_of(&self.changes.read().await, &user).await;
         let stations = self.changes.compute(move || matching(&saved, &asked.words)).await?;
         Ok(Response::new(wire::StationList { stations }))
     }
@@ -63,7 +67,10 @@ impl Stations for StationService {
             probed = probe::name(&self.fetcher, &url).await;
         }
 
-        let mut station = self.new_station(&url, probed.as_deref().unwrap_or_default());
+        let user = User::new(who.person(), &asked.user);
+        let mut sealer = self.addresses.sealer(&self.saved(&user).await);
+        let own_name = probed.as_deref().unwrap_or_default();
+        let mut station = self.new_station(&mut sealer, &url, own_name).await?;
         if !asked.name.trim().is_empty() {
             station.name = asked.name.trim().to_owned();
         }
@@ -71,11 +78,8 @@ impl Stations for StationService {
         let Count(added) =
             self.commit(caller, Kind::Add(NewStations { stations: vec![station] })).await?;
 
-        let user = User::new(who.person(), &asked.user);
-        let station = self.changes.group.read(|state| {
-            let saved = state.stations().stations_of(&user);
-            saved.iter().find(|station| station.url == url.as_str()).map(to_wire)
-        });
+        let saved = self.saved(&user).await;
+        let station = saved.iter().find(|own| own.url == url.as_str()).map(to_wire);
         let warning = probed.err().unwrap_or_default();
         Ok(Response::new(wire::SaveStationReply {
             station,
@@ -102,12 +106,13 @@ impl Stations for StationService {
             ApiError::phrased(ErrorCode::Invalid, message.because(why))
         })?;
 
+        let saved = self.saved(&User::new(who.person(), &asked.user)).await;
+        let mut sealer = self.addresses.sealer(&saved);
         let mut stations = Vec::new();
         for listed in &list.stations {
             // A station without a usable address is counted as skipped.
-            let mut mirrors = listed.addresses.iter().filter_map(|link| address::parse(link).ok());
-            if let Some(url) = mirrors.find(|url| url.as_str().len() <= URL_BYTES_MAX) {
-                stations.push(self.new_station(&url, &listed.name));
+            if let Some(url) = first_usable(&listed.addresses) {
+                stations.push(self.new_station(&mut sealer, &url, &listed.name).await?);
             }
         }
 
@@ -125,13 +130,23 @@ impl Stations for StationService {
         let who = Requester::of(request.extensions());
         let asked = request.into_inner();
         let caller = caller(&self.changes, &who, &asked.user, asked.request).await?;
-        let url = asked.url.as_deref().map(address::parse).transpose().map_err(refusal)?;
-        let edit = StationEdit {
+        let mut edit = StationEdit {
             id: number(&asked.id),
             name: asked.name.map(|name| name.trim().to_owned()),
-            url: url.map(String::from),
             homepage: asked.homepage.map(|homepage| homepage.trim().to_owned()),
+            ..StationEdit::default()
         };
+
+        let saved = self.saved(&User::new(who.person(), &asked.user)).await;
+        // A form sends back the address that it was shown, which may be only a stand-in.
+        let shown = saved.iter().find(|own| own.stored.id == edit.id).map(|own| &own.url);
+        if let Some(url) = asked.url.filter(|url| Some(url) != shown) {
+            let url = address::parse(&url).map_err(refusal)?;
+            let address = self.addresses.sealer(&saved).stored(url.as_str()).await?;
+            edit.url = Some(address.url);
+            edit.sealed = address.sealed;
+        }
+
         self.commit(caller, Kind::Edit(edit)).await?;
         Ok(Response::new(wire::EditStationReply {}))
     }
@@ -149,6 +164,16 @@ impl Stations for StationService {
 }
 
 impl StationService {
+    /// A person's stations for their data export, oldest first.
+    pub async fn export(&self, owner: &User) -> Vec<wire::Station> {
+        self.saved(owner).await.iter().map(to_wire).collect()
+    }
+
+    async fn saved(&self, owner: &User) -> Vec<OwnStation> {
+        let state = self.changes.group.read(Shard::clone);
+        self.addresses.stations_of(&state, owner).await
+    }
+
     async fn commit(&self, caller: Caller, kind: Kind) -> Result<Count, ApiError> {
         let change = library_change::Kind::ChangeStations(ChangeStations { kind: Some(kind) });
         let answer = self.changes.commit(operation(Some(caller), change)).await?;
@@ -156,18 +181,30 @@ impl StationService {
     }
 
     /// `name` is the station's own, and may be long or empty.
-    fn new_station(&self, url: &Url, name: &str) -> SavedStation {
-        SavedStation {
+    async fn new_station(
+        &self,
+        sealer: &mut Sealer<'_>,
+        url: &Url,
+        name: &str,
+    ) -> Result<SavedStation, ApiError> {
+        let address = sealer.stored(url.as_str()).await?;
+        Ok(SavedStation {
             name: probe::name_or_host(name, url),
-            url: url.to_string(),
+            url: address.url,
+            sealed: address.sealed,
             added_unix: self.changes.people.now_unix(),
             ..SavedStation::default()
-        }
+        })
     }
 }
 
+fn first_usable(mirrors: &[String]) -> Option<Url> {
+    let mut urls = mirrors.iter().filter_map(|link| address::parse(link).ok());
+    urls.find(|url| url.as_str().len() <= URL_BYTES_MAX)
+}
+
 /// The stations that match `words`, the best first. Without words, all stations by name.
-fn matching(saved: &[SavedStation], words: &str) -> Vec<wire::Station> {
+fn matching(saved: &[OwnStation], words: &str) -> Vec<wire::Station> {
     if words.trim().is_empty() {
         let mut all = Vec::from_iter(saved.iter().map(to_wire));
         all.sort_by_cached_key(|station| sort_key(&station.name));
@@ -176,7 +213,7 @@ fn matching(saved: &[SavedStation], words: &str) -> Vec<wire::Station> {
 
     let mut index = Index::default();
     for (at, station) in saved.iter().enumerate() {
-        let document = Document { title: &station.name, ..Document::default() };
+        let document = Document { title: &station.stored.name, ..Document::default() };
         index.put(Id { kind: 0, key: at as u64 }, &document);
     }
     let hits = index.search(&Query::new(words), &[Some(0)], saved.len()).hits;
@@ -194,8 +231,9 @@ fn sort_key(name: &str) -> String {
     runs.map(padded).collect()
 }
 
-fn to_wire(station: &SavedStation) -> wire::Station {
-    let SavedStation { id, name, url, homepage, added_unix } = station.clone();
+fn to_wire(station: &OwnStation) -> wire::Station {
+    let SavedStation { id, name, homepage, added_unix, .. } = station.stored.clone();
+    let url = station.url.clone();
     wire::Station { id: format!("station-{id}"), name, url, homepage, added_unix }
 }
 

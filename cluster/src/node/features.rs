@@ -29,6 +29,7 @@ use jam_api::subsonic;
 use jam_features::app_passwords::Keys;
 use jam_features::changes::Changes;
 use jam_features::downloads::OfflineService;
+use jam_features::live::addresses::Addresses;
 use jam_features::podcasts::PodcastsService;
 use jam_features::radio::Recommender;
 use jam_proto::limits::REQUEST_BYTES_MAX;
@@ -53,7 +54,9 @@ impl Parts {
         let blobs = &joined.blobs;
 
         party::open(&changes, routes);
-        let live_relay = self.open_live(&changes, routes, tasks);
+        let feed_keys = Arc::new(Keys::for_feeds(changes.clone()));
+        let addresses = Addresses::new(changes.clone(), feed_keys.clone());
+        let live_relay = self.open_live(&changes, &addresses, routes, tasks);
         let catalog = library::open_catalog(&changes, routes, tasks);
         let playlists = self.open_playlists(joined, &changes, &catalog.smart, routes);
         let downloads = OfflineService { changes: changes.clone(), smart: catalog.smart.clone() };
@@ -65,9 +68,9 @@ impl Parts {
         self.open_podcasts(&changes, blobs, routes, tasks);
         self.open_speakers(&changes, bridges, routes, tasks);
         let plays = self.open_plays(&changes, blobs, routes, tasks);
-        let app_passwords = app_passwords::open(&changes, keys, routes, tasks);
+        let app_passwords = app_passwords::open(&changes, keys, feed_keys, routes, tasks);
         let relay = self.open_song_relay(&changes, &sources, routes, tasks);
-        let stations = self.open_stations(&changes, live_relay.clone(), routes, tasks);
+        let stations = self.open_stations(&changes, &addresses, live_relay.clone(), routes, tasks);
         let now_playing = self.open_scrobbling(&changes, &app_passwords, routes, tasks);
         let subscriptions = self.open_subscriptions(&changes, blobs, &app_passwords, routes, tasks);
 
@@ -76,7 +79,7 @@ impl Parts {
         let recommender = Recommender::new(queueing.clone());
         self.open_radio(joined, &changes, &recommender, routes, tasks);
         self.open_orders(&queueing, routes, tasks);
-        self.open_schedules(&queueing, &recommender, live_relay, routes, tasks);
+        self.open_schedules(&queueing, &recommender, addresses, live_relay, routes, tasks);
         self.open_library(&queueing, blobs, routes, tasks);
 
         // The services that combine features.
@@ -88,6 +91,7 @@ impl Parts {
             plays,
             podcasts: PodcastsService { changes: changes.clone(), blobs: blobs.clone() },
             radio: recommender.clone(),
+            stations: stations.clone(),
             subscriptions: subscriptions.clone(),
         });
         routes.add_data_export(&export, REQUEST_BYTES_MAX);

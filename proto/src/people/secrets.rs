@@ -76,6 +76,11 @@ pub fn shown_api_token_id(id: DeviceId) -> String {
     format!("token-{}", hex::encode(&id.0[..6]))
 }
 
+/// The id by which the state names one of the keys that nodes hold outside the log.
+pub fn key_id(key: &[u8]) -> u64 {
+    u128::from_le_bytes(digest("jam 2026-12-27 app key", key)) as u64
+}
+
 /// 128 bits of BLAKE3. `context` keeps digests for different purposes apart.
 pub fn digest(context: &str, bytes: &[u8]) -> [u8; 16] {
     *blake3::derive_key(context, bytes).first_chunk().expect("a hash has 32 bytes")

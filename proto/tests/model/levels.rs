@@ -180,6 +180,15 @@ fn levels_of_station_changes() {
         library(Some(log::library_change::Kind::ChangeStations(log::ChangeStations { kind })))
     };
     check(op, 17, [None, Some(Kind::Add(any())), Some(Kind::Edit(any())), Some(Kind::Remove(1))]);
+
+    let stations = vec![log::SavedStation { sealed: Some(any()), ..any() }];
+    let edit = log::StationEdit { sealed: Some(any()), ..any() };
+    let sealed = [Kind::Add(log::NewStations { stations }), Kind::Edit(edit), Kind::Seal(any())];
+    check(op, 25, sealed.map(Some));
+
+    let start = log::StartLive { sealed: Some(any()), ..any() };
+    let live = log::ChangeLive { kind: Some(log::change_live::Kind::Start(start)), ..any() };
+    check(library, 25, [Some(log::library_change::Kind::ChangeLive(live))]);
 }
 
 #[test]

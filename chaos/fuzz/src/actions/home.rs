@@ -45,6 +45,7 @@ impl HomeAction {
                     name: "Jazz".into(),
                     url: "https://radio.example/jazz".into(),
                     delay_ms: 2500,
+                    sealed: None,
                 };
                 live(room, Live::Start(start))
             }

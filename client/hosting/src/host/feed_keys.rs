@@ -1,5 +1,5 @@
-//! Carries the keys of podcast subscriptions into backups, and into the node folder of a restore or
-//! a recovery. They decrypt the URLs of feeds, and nothing else.
+//! Carries the keys of podcast subscriptions and stations into backups, and into the node folder of
+//! a restore or a recovery. They decrypt the addresses of feeds and stations, and nothing else.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -7,6 +7,8 @@ use std::io::ErrorKind;
 use std::path::Path;
 
 use jam_listener::error::Failure;
+use jam_proto::people::secrets::key_id;
+use jam_proto::shard::Shard;
 use jam_world::{World, replace_secret};
 
 use super::folder::unusable;
@@ -21,6 +23,14 @@ pub(super) fn read(node: &Path) -> Result<BTreeSet<String>, Failure> {
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(BTreeSet::new()),
         Err(error) => Err(unusable(node, error)),
     }
+}
+
+/// Whether a node's folder has every key that this state needs.
+pub(super) fn open_all(node: &Path, state: &Shard) -> Result<bool, Failure> {
+    let lines = read(node)?;
+    let keys = lines.iter().filter_map(|line| hex::decode(line.trim()).ok());
+    let ids: BTreeSet<u64> = keys.map(|key| key_id(&key)).collect();
+    Ok(state.address_keys().all(|id| ids.contains(&id)))
 }
 
 /// Gives the `new` folder the keys of the `current` one, and those from a backup.

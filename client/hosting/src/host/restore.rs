@@ -98,10 +98,10 @@ async fn stage(
         BackupPlace::Store(..) => Subscriptions::default(),
     };
     feed_keys::carry_over(&folder.node(), &new, &subscriptions.feed_keys)?;
-    if state.shard.subscriptions().all().next().is_some() && feed_keys::read(&new)?.is_empty() {
+    if !feed_keys::open_all(&new, &state.shard)? {
         let text = format!(
-            "The backup lacks the key to the podcast subscriptions. Once the party runs, copy the file `feed-keys` from an old \
-             node's data folder into {}, or people must subscribe again.",
+            "The backup lacks the key to podcast subscriptions or to stations with passwords. Once the party runs, copy the file \
+             `feed-keys` from an old node's data folder into {}, or people must enter those addresses again.",
             text::path(&folder.node())
         );
         banner::notice(typed, "backup_incomplete", &text).await;

@@ -18,6 +18,7 @@ use jam_features::playlists::PlaylistService;
 use jam_features::plays::PlaysService;
 use jam_features::podcasts::PodcastsService;
 use jam_features::radio::Recommender;
+use jam_features::stations::StationService;
 use jam_features::subscriptions::SubscriptionService;
 use jam_people::Requester;
 use jam_proto::error_code::ErrorCode;
@@ -42,6 +43,7 @@ pub struct ExportService {
     pub plays: Arc<PlaysService>,
     pub podcasts: PodcastsService,
     pub radio: Recommender,
+    pub stations: Arc<StationService>,
     pub subscriptions: Arc<SubscriptionService>,
 }
 

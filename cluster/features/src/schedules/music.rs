@@ -7,6 +7,7 @@ use jam_engine::refuse;
 use jam_fetch::{Fetcher, address};
 use jam_proto::author::Author;
 use jam_proto::command::Rejection;
+use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::RoomCode;
 use jam_proto::library::Selection;
 use jam_proto::phrase::Phrased;
@@ -19,6 +20,7 @@ use tokio::time::timeout;
 use crate::fetching::{phrased, refusal};
 use crate::library::queueing::Queueing;
 use crate::library::titles;
+use crate::live::addresses::Addresses;
 use crate::live::station_client::probe;
 use crate::live::unplayable;
 use crate::radio::Recommender;
@@ -32,6 +34,7 @@ pub struct ScheduledMusic {
     pub queueing: Queueing,
     pub recommender: Recommender,
     pub fetcher: Fetcher,
+    pub addresses: Addresses,
 }
 
 impl ScheduledMusic {
@@ -65,7 +68,10 @@ impl ScheduledMusic {
     pub(super) async fn station_refusal(&self, by: &Author, time: &WeeklyTime) -> Option<Phrased> {
         let state = self.queueing.changes.group.read(Shard::clone);
         let station = state.schedules().scheduled_station(state.stations(), time, by).ok()??;
-        let url = address::parse(&station.url).ok()?;
+        let url = match self.addresses.open(&station.address()).await {
+            Ok(url) => address::parse(&url).ok()?,
+            Err(error) => return (error.code() == ErrorCode::FetchFailed).then(|| error.into()),
+        };
 
         // A lookup that is slow or fails for a temporary reason is no refusal.
         let error = timeout(LOOKUP_TIMEOUT, self.fetcher.check(&url)).await.ok()?.err()?;
@@ -87,7 +93,8 @@ impl ScheduledMusic {
         if let Some(station) = state.schedules().scheduled_station(state.stations(), time, by)? {
             // The station is tried first. Once the time has fired, a station that is down would not
             // count as a miss, and nobody would try it again.
-            let url = address::parse(&station.url).map_err(refusal)?;
+            let url = self.addresses.open(&station.address()).await?;
+            let url = address::parse(&url).map_err(refusal)?;
             probe::name(&self.fetcher, &url).await.map_err(unplayable)?;
             return changes.commit(op(None)).await.map(drop);
         }

@@ -8,8 +8,10 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use jam_engine::error::api_error::ApiError;
 use jam_engine::time::leader_jobs::{Job, Leader, Needs};
 use jam_fetch::Fetcher;
+use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::{EntryId, RoomCode};
 use jam_proto::live::{Kind, Station};
 use jam_proto::phrase::Phrased;
@@ -18,6 +20,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
 use crate::changes::Changes;
+use crate::live::addresses::Addresses;
 use crate::live::relay::Relay;
 use crate::live::station_client::connect::connect;
 use crate::live::station_client::history::History;
@@ -48,12 +51,18 @@ pub struct FetchStations {
 struct Fetching {
     changes: Changes,
     fetcher: Fetcher,
+    addresses: Addresses,
     relay: Arc<Relay>,
 }
 
 impl FetchStations {
-    pub fn new(changes: Changes, fetcher: Fetcher, relay: Arc<Relay>) -> Self {
-        Self { fetching: Fetching { changes, fetcher, relay }, running: BTreeMap::new() }
+    pub fn new(
+        changes: Changes,
+        fetcher: Fetcher,
+        addresses: Addresses,
+        relay: Arc<Relay>,
+    ) -> Self {
+        Self { fetching: Fetching { changes, fetcher, addresses, relay }, running: BTreeMap::new() }
     }
 }
 
@@ -103,13 +112,17 @@ impl Fetching {
     /// Once a station has played, any failure may be temporary: servers answer with 404 while their
     /// source reconnects. The watchdog ends a station that stays silent.
     async fn stay_connected(&self, station: &Station, sender: &Sender) -> Phrased {
+        let url = match self.url_of(station).await {
+            Ok(url) => url,
+            Err(lost) => return lost.into(),
+        };
+
         let started = Instant::now();
         let mut history = History::default();
         let mut pause = RETRY_PAUSE_MIN;
         loop {
             let began = Instant::now();
-            let connected =
-                connect(&self.fetcher, &station.url, CONNECT_TIMEOUT, &history.failures).await;
+            let connected = connect(&self.fetcher, &url, CONNECT_TIMEOUT, &history.failures).await;
             let problem = match connected {
                 Ok(stream) => receive(stream, sender, &mut history).await,
                 Err(problem) => problem,
@@ -133,6 +146,18 @@ impl Fetching {
             }
             sleep(pause).await;
             pause = RETRY_PAUSE_MAX.min(pause * 2);
+        }
+    }
+
+    /// Decrypts the station's address. A new leader may have to wait for the key.
+    async fn url_of(&self, station: &Station) -> Result<String, ApiError> {
+        loop {
+            match self.addresses.open(&station.address).await {
+                Err(error) if error.code() != ErrorCode::FetchFailed => {
+                    sleep(RETRY_PAUSE_MIN).await
+                }
+                opened => return opened,
+            }
         }
     }
 

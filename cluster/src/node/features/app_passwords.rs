@@ -13,10 +13,11 @@ use crate::node::serving_tasks::ServingTasks;
 pub(super) fn open(
     changes: &Changes,
     keys: Arc<Keys>,
+    feed_keys: Arc<Keys>,
     routes: &mut Routes,
     tasks: &mut ServingTasks<'_>,
 ) -> Arc<AppPasswords> {
-    let passwords = AppPasswords::new(changes, keys);
+    let passwords = AppPasswords::new(changes, keys, feed_keys);
     tasks.spawn(passwords.keys.clone().follow());
     tasks.spawn(passwords.feed_keys.clone().follow());
     routes.grpc.add_service(AppKeysServer::from_arc(passwords.clone()));

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use jam_api::calls::routes::Routes;
 use jam_features::changes::Changes;
 use jam_features::live::LiveService;
+use jam_features::live::addresses::Addresses;
 use jam_features::live::chunks::ChunksService;
 use jam_features::live::relay::Relay;
 use jam_features::live::watchdog::Watchdog;
@@ -21,6 +22,7 @@ impl Parts {
     pub(super) fn open_live(
         &self,
         changes: &Changes,
+        addresses: &Addresses,
         routes: &mut Routes,
         tasks: &mut ServingTasks<'_>,
     ) -> Arc<Relay> {
@@ -28,9 +30,12 @@ impl Parts {
         let watchdog = Watchdog::new(relay.clone(), self.presence.clone());
         tasks.spawn(self.leader(&changes.group).repeat(watchdog));
 
-        let fetcher = self.fetcher.clone();
-        let service =
-            Arc::new(LiveService { changes: changes.clone(), fetcher, relay: relay.clone() });
+        let service = Arc::new(LiveService {
+            changes: changes.clone(),
+            fetcher: self.fetcher.clone(),
+            addresses: addresses.clone(),
+            relay: relay.clone(),
+        });
         routes.add_live(&service, REQUEST_BYTES_MAX);
 
         let chunks = ChunksService(relay.clone());

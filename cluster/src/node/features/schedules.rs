@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use jam_api::calls::routes::Routes;
 use jam_features::library::queueing::Queueing;
+use jam_features::live::addresses::Addresses;
 use jam_features::live::relay::Relay;
 use jam_features::radio::Recommender;
 use jam_features::schedules::ScheduleService;
@@ -19,6 +20,7 @@ impl Parts {
         &self,
         queueing: &Queueing,
         recommender: &Recommender,
+        addresses: Addresses,
         relay: Arc<Relay>,
         routes: &mut Routes,
         tasks: &mut ServingTasks<'_>,
@@ -27,6 +29,7 @@ impl Parts {
             queueing: queueing.clone(),
             recommender: recommender.clone(),
             fetcher: self.fetcher.clone(),
+            addresses,
         };
         let running = RunSchedules::new(music.clone(), self.presence.clone(), relay);
         tasks.spawn(self.leader(&queueing.changes.group).repeat(running));

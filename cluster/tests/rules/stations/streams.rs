@@ -2,6 +2,7 @@
 
 mod decoders;
 mod hls;
+mod passwords;
 
 use std::io;
 use std::sync::Arc;
@@ -95,7 +96,11 @@ async fn answer(mut connection: Stream, served: Arc<watch::Sender<Served>>) -> i
     }
 
     let asked_path = request.split(' ').nth(1).unwrap_or_default();
-    let path = if now.is_limited && now.requests > 1 { "/page" } else { asked_path };
+    let path = match asked_path {
+        _ if now.is_limited && now.requests > 1 => "/page",
+        passwords::PAID_PATH => "/stream",
+        _ => asked_path,
+    };
     match path {
         "/slow" => sleep(Duration::from_secs(6)).await,
         "/dead" => sleep(Duration::from_secs(600)).await,

@@ -25,7 +25,7 @@ use crate::denial::Denial;
 use crate::error_code::ErrorCode;
 use crate::event::{Event, EventKind};
 use crate::ids::{DeviceId, EntryId, RoomCode, check_text, check_user_name};
-use crate::live::{self, Change, Kind, Live, Station, chunk};
+use crate::live::{self, Address, Change, Kind, Live, Station, chunk};
 use crate::people;
 use crate::phrase;
 use crate::phrase::Phrased;
@@ -111,11 +111,30 @@ impl LiveRooms {
         let station = |(room, live): (&Room, &Live)| Station {
             room: room.code().clone(),
             stream: live.stream,
-            url: self.0[room.code()].url.clone(),
+            address: self.0[room.code()].address(),
             by: live.by.clone(),
             delay_ms: live.delay_ms,
         };
         stations.take(live::STREAMS_MAX).map(station).collect()
+    }
+
+    /// The URLs of the rooms' stations that have yet to be encrypted.
+    pub fn unsealed_urls(&self) -> impl Iterator<Item = &str> {
+        let urls = self.0.values().map(|stored| stored.url.as_str());
+        urls.filter(|url| Address::needs_sealing(url))
+    }
+
+    pub(in crate::shard) fn sealing_keys(&self) -> impl Iterator<Item = u64> {
+        self.0.values().filter_map(|stored| Some(stored.sealed.as_ref()?.key))
+    }
+
+    /// Replaces readable addresses with their encrypted forms. The stations play on.
+    pub(in crate::shard) fn seal(&mut self, addresses: &[log::SealedAddress]) {
+        for (code, stored) in self.0.clone() {
+            if let Some(Address { url, sealed }) = Address::replacing(&stored.url, addresses) {
+                self.0.insert(code, log::StoredLive { url, sealed, ..stored });
+            }
+        }
     }
 
     /// Whether a client is the one that sends a room's live sound. It is identified by its device,
@@ -272,6 +291,7 @@ impl LiveRooms {
         self.edit_live(cx, act.code, |stored| {
             stored.device = if kind == Kind::Station { Vec::new() } else { device };
             stored.url.clone_from(&start.url);
+            stored.sealed.clone_from(&start.sealed);
             stored.first_request = first_request;
             stored.failed = None;
         });
@@ -300,6 +320,7 @@ impl LiveRooms {
         if !is_live {
             stored.device.clear();
             stored.url.clear();
+            stored.sealed = None;
         }
         let is_interrupted = stored.deferred.is_some() || stored.after_clip.is_some();
         let was_interrupted = !stored.resumed.is_empty() || !stored.announced.is_empty();

@@ -1,11 +1,11 @@
 //! The internet radio stations that accounts have saved. An address may contain a password, so
-//! nobody sees another person's stations.
+//! nobody sees another person's stations, and only nodes can decrypt such an [`Address`].
 
 use std::sync::Arc;
 
 use imbl::OrdMap;
 
-use super::export::{Field, Value};
+use super::export::Field;
 use super::{Feature, Upkeep};
 use crate::answer::Count;
 use crate::author::{Author, User};
@@ -14,7 +14,7 @@ use crate::convert::Malformed;
 use crate::denial::Denial;
 use crate::error_code::ErrorCode;
 use crate::ids::{check_text, check_user_name};
-use crate::live::{NAME_BYTES_MAX, URL_BYTES_MAX};
+use crate::live::{Address, NAME_BYTES_MAX, URL_BYTES_MAX};
 use crate::people;
 use crate::reject;
 use crate::shard::Core;
@@ -52,17 +52,9 @@ impl Feature for StationLists {
         }
     }
 
-    fn export(&self, _: &Core, user: &User) -> Vec<Field> {
-        let stations = self.stations_of(user).iter().map(|station| {
-            Value::record([
-                ("id", Value::text(format!("station-{}", station.id))),
-                ("name", Value::text(&station.name)),
-                ("url", Value::text(&station.url)),
-                ("homepage", Value::text(&station.homepage)),
-                ("added_unix", Value::Signed(station.added_unix)),
-            ])
-        });
-        vec![("stations", Value::list(stations))]
+    /// The node exports stations, because that needs its key.
+    fn export(&self, _: &Core, _: &User) -> Vec<Field> {
+        Vec::new()
     }
 }
 
@@ -84,6 +76,7 @@ impl StationLists {
             Some(Kind::Add(new)) => added = add(&mut list, &new.stations, self.count())?,
             Some(Kind::Edit(changes)) => edit(&mut list, changes)?,
             Some(Kind::Remove(id)) => remove(&mut list, *id)?,
+            Some(Kind::Seal(_)) => return Err(Denial::NeedsNode.into()),
             None => return Err(Malformed::Missing("the change of a station").into()),
         }
 
@@ -98,6 +91,38 @@ impl StationLists {
     pub fn stations_of(&self, user: &User) -> &[SavedStation] {
         let list = self.0.get(&user.to_string());
         list.map(|list| list.stations.as_slice()).unwrap_or_default()
+    }
+
+    /// The URLs of saved stations that have yet to be encrypted.
+    pub fn unsealed_urls(&self) -> impl Iterator<Item = &str> {
+        self.all().map(|station| station.url.as_str()).filter(|url| Address::needs_sealing(url))
+    }
+
+    /// The ids of the keys that decrypt the addresses.
+    pub fn sealing_keys(&self) -> impl Iterator<Item = u64> {
+        self.all().filter_map(|station| Some(station.sealed.as_ref()?.key))
+    }
+
+    /// Replaces readable addresses with their encrypted forms.
+    pub(in crate::shard) fn seal(&mut self, addresses: &[log::SealedAddress]) {
+        for list in self.0.clone().values() {
+            if !list.stations.iter().any(|station| Address::needs_sealing(&station.url)) {
+                continue;
+            }
+
+            let mut list = SavedStations::clone(list);
+            for station in &mut list.stations {
+                if let Some(new) = Address::replacing(&station.url, addresses) {
+                    station.url = new.url;
+                    station.sealed = new.sealed;
+                }
+            }
+            self.put(list);
+        }
+    }
+
+    fn all(&self) -> impl Iterator<Item = &SavedStation> {
+        self.0.values().flat_map(|list| &list.stations)
     }
 
     fn copy_of(&self, owner: &User) -> SavedStations {
@@ -146,6 +171,7 @@ fn edit(list: &mut SavedStations, changes: &log::StationEdit) -> Result<(), Reje
     let station = SavedStation {
         name: changes.name.clone().unwrap_or(old.name),
         url: changes.url.clone().unwrap_or(old.url),
+        sealed: if changes.url.is_some() { changes.sealed.clone() } else { old.sealed },
         homepage: changes.homepage.clone().unwrap_or(old.homepage),
         ..old
     };

@@ -37,7 +37,13 @@ fn party() -> Jam {
 
 fn start(kind: &str) -> log::StartLive {
     let url = if kind == "station" { URL } else { "" }.to_owned();
-    log::StartLive { kind: kind.to_owned(), name: "Jazz".to_owned(), url, delay_ms: 2500 }
+    log::StartLive {
+        kind: kind.to_owned(),
+        name: "Jazz".to_owned(),
+        url,
+        delay_ms: 2500,
+        sealed: None,
+    }
 }
 
 fn change(kind: Change) -> Kind {
@@ -157,7 +163,7 @@ fn pause_holds_live_sound_and_play_returns_to_the_present() {
     assert_eq!(jam.send(ANN, seek), Err(ErrorCode::Invalid));
     let back = Command::Back { entry: jam.entry() };
     assert_eq!(jam.send(ANN, back), Err(ErrorCode::Invalid));
-    assert_eq!(jam.shard.live().stations_to_fetch(jam.shard.core())[0].url, URL);
+    assert_eq!(jam.shard.live().stations_to_fetch(jam.shard.core())[0].address.url, URL);
 
     assert_eq!(jam.send(ANN, Command::Pause { entry: None }), Ok(()));
     jam.does(CAT, Control::Request(vec![42], false));

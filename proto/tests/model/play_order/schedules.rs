@@ -169,7 +169,7 @@ fn a_time_starts_a_saved_station_also_after_the_last_song() {
 
         assert_eq!(jam.fire(0), Ok(()));
         assert_eq!(
-            jam.shard.live().stations_to_fetch(jam.shard.core())[0].url,
+            jam.shard.live().stations_to_fetch(jam.shard.core())[0].address.url,
             "http://radio.example/jazz"
         );
         assert_eq!(jam.live_hold(), None);

@@ -49,6 +49,7 @@ impl ExportService {
 
         let state = self.changes.read().await;
         let owner = User::new(who.person(), &caller.name);
+        let stations = self.stations.export(&owner).await;
         let account = if who.is_guest()? { None } else { who.person() };
         let speakers = account.map(|person| state.speakers().speaker_list(state.core(), person));
         let identity = account.and_then(|person| state.people().identity_of(person));
@@ -62,6 +63,7 @@ impl ExportService {
             let features = state.export_features(&owner).into_iter();
             fields.extend(features.map(|(name, value)| (name, json!(value))));
             fields.extend([
+                ("stations", json!(stations)),
                 ("privacy", json!(privacy)),
                 ("app_passwords", passwords.iter().map(app_password_record).collect()),
                 ("invites", invites.iter().map(invite_record).collect()),

@@ -348,6 +348,7 @@ fn start_station(
         kind: Kind::Station.as_str().to_owned(),
         name: station.name,
         url: station.url,
+        sealed: station.sealed,
         delay_ms: Kind::Station.default_delay_ms(&[]),
     };
     let kind = Some(change_live::Kind::Start(start));

@@ -170,6 +170,7 @@ fn a_personal_room_pauses_its_live_sound_when_its_last_speaker_stops() {
             name: "Jazz".into(),
             url: url.into(),
             delay_ms: 3000,
+            sealed: None,
         };
         let start = Some(log::change_live::Kind::Start(start));
         let live = log::ChangeLive {
