@@ -82,7 +82,7 @@ async fn a_report_has_the_offline_plays_of_others_only_from_the_setting_on() {
     let [ann, bob] = ["ann", "bob"].map(|name| stage.person(name));
     let song = ann.column("id", "search zebra --type song").await.remove(0);
     let bob_hears = async |number: u64, at_unix: i64| {
-        let plays = vec![ReportedPlay { id: song.clone(), at_unix, heard_ms: 60_000 }];
+        let plays = vec![ReportedPlay { id: song.clone(), at_unix, heard_ms: 0 }];
         let batch = PlayBatch { sender: "phone".into(), number, plays, user: "bob".into() };
         OfflineClient::new(stage.cluster.channel(1)).record(batch).await.expect("it is recorded");
     };

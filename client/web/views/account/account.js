@@ -179,6 +179,12 @@ async function privacySettings() {
   return [
     flag('history', t('Keep my listening history')),
     hasAccount() && flag('listening_now', t('Show others what I am listening to, and count my plays in Popular')),
+    values.private_plays_reported &&
+      h(
+        'p',
+        { id: 'private-plays-reported', className: 'quiet' },
+        t('The operators’ reports include what you hear in private, without your name.'),
+      ),
   ];
 }
 

@@ -176,7 +176,17 @@ impl GuestAccess {
         });
     }
 
-    pub(in crate::shard) fn erase_arrival(&mut self, code: &RoomCode, person: &Author) {
+    /// Moves a guest's arrival to now.
+    pub(in crate::shard) fn renew_arrival(&mut self, room: &Room, guest: &Author, at: SharedTime) {
+        let Some(id) = guest.id() else { return };
+        self.edit(room.code(), |guests| {
+            let is_in_personal_room = personal::is_personal(room);
+            let arrival = Arrival { is_in_personal_room, ..guests.arrive(room, at) };
+            guests.arrivals.insert(id, arrival)
+        });
+    }
+
+    fn erase_arrival(&mut self, code: &RoomCode, person: &Author) {
         if let Some(id) = person.id() {
             self.edit(code, |guests| guests.arrivals.remove(&id));
         }

@@ -145,12 +145,9 @@ impl Shard {
 
     /// Hides from a guest who returns what the room has played without them.
     fn record_return(&mut self, guest: &Author, code: &RoomCode, times: Times) {
-        let Some(room) = self.room(code) else { return };
+        let Some(room) = self.core.room(code) else { return };
         let at = times.without_lead().effective_in(room);
-
-        let guest_access = &mut self.features.guest_access;
-        guest_access.erase_arrival(code, guest);
-        guest_access.record_arrival(&self.core, code, guest, at);
+        self.features.guest_access.renew_arrival(room, guest, at);
     }
 
     fn room_of(&self, link: InviteId) -> Option<&RoomCode> {
