@@ -21,6 +21,10 @@ mod founder;
 mod friends;
 mod idle_speaker;
 mod last_backup;
+mod listen;
+mod listen_memory;
+mod login_link;
+mod login_ticket;
 mod logins;
 mod music;
 mod next_party;
@@ -28,6 +32,8 @@ mod node;
 mod node_file;
 mod offer;
 mod overdue_backups;
+mod ownership;
+mod ownership_record;
 mod party;
 mod player;
 mod prompt;
@@ -36,6 +42,7 @@ mod quorum;
 mod record;
 mod recover;
 mod rejoin;
+mod removal;
 mod restore;
 mod restored_party;
 mod schedule;
@@ -83,6 +90,9 @@ impl Run for HostArgs {
 /// node exits, or a recovery takes over. It then stops the node and finishes the last backup.
 async fn run(typed: &Options, mut args: HostArgs, commands: Commands) -> Result<(), Failure> {
     args.validate()?;
+    if args.login_link {
+        return login_link::print(typed, &args);
+    }
     second_folder::check_key(&args)?;
     if let Some(output) = &args.output {
         OutputSpec::parse(output).map_err(|error| Failure::Usage(error.to_string()))?;
@@ -133,7 +143,8 @@ async fn run(typed: &Options, mut args: HostArgs, commands: Commands) -> Result<
             }
         };
 
-        node.stop().await;
+        let exit = node.stop().await;
+        Box::pin(removal::after_exit(&local, &folder, exit, &last_backup.copier)).await?;
         if !matches!(ended, Ok(Next::Restart)) {
             last_backup.finish(&local, &mut end).await;
             return ended.and(subsonic::discard_pending(&folder));
@@ -155,6 +166,9 @@ async fn prepare(typed: &Options, args: &mut HostArgs) -> Result<Folder, Failure
     };
 
     restore::adopt(typed, &folder).await?;
+    listen_memory::settle(typed, &folder, args).await?;
+    ownership::note_flag(&folder, args)?;
+    Box::pin(removal::before_start(typed, &folder, args)).await?;
     if rejoin::is_other_cluster(&folder, args) {
         rejoin::run(typed, args, &folder).await?;
     }
@@ -193,6 +207,7 @@ async fn host(
         state.is_joined |= args.join.is_some();
         state.last_run = Some(run);
     })?;
+    Box::pin(removal::after_start(folder)).await?;
     rejoin::note_membership(folder, args.join.as_deref())?;
     rejoin::take_over_account(local, folder, args.join.as_deref()).await?;
 
@@ -207,6 +222,7 @@ async fn host(
         never = quorum::watch(&admin, args, folder) => match never {},
         never = logins::record_sync_time(&admin, folder) => match never {},
         never = add_music::serve(local, folder, pipe) => match never {},
+        never = login_link::serve_key(local, folder) => match never {},
         never = backups::run(&admin, &last_backup.copier) => match never {},
     };
 

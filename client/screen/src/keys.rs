@@ -24,6 +24,8 @@ pub(crate) enum Key {
     Here,
     /// Shows or hides the synchronisation details.
     Detail,
+    /// Asks `jam host` for a login link.
+    LoginLink,
     /// Shows or hides the list of keys.
     Help,
     /// Suspends the process and returns to the shell.
@@ -138,6 +140,7 @@ pub(crate) fn meaning(event: &Event) -> Option<Key> {
         KeyCode::Char('m' | 'M') => Key::Mute,
         KeyCode::Char('o' | 'O') => Key::Here,
         KeyCode::Char('i' | 'I') => Key::Detail,
+        KeyCode::Char('l' | 'L') => Key::LoginLink,
         KeyCode::Char('?' | 'h' | 'H') => Key::Help,
         KeyCode::Char('q' | 'Q') | KeyCode::Esc => Key::Quit,
         _ => return None,

@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 
 use jam_listener::print::text;
 use jam_world::system;
+use tokio::sync::Notify;
 
 use crate::screen;
 
@@ -24,6 +25,9 @@ static STATUS: Mutex<Option<String>> = Mutex::new(None);
 
 /// Warnings that are shown above the caption until they are withdrawn.
 static WARNINGS: Mutex<BTreeMap<Topic, String>> = Mutex::new(BTreeMap::new());
+
+/// Tells `jam host` that the key for a login link was pressed.
+pub static LOGIN_LINK_KEY: Notify = Notify::const_new();
 
 /// What a warning is about, the most urgent first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

@@ -165,6 +165,7 @@ impl<'a> Plain<'a> {
             Key::Mute => volume.toggle_mute(),
             Key::Here => listening.device.take_sound(),
             Key::Detail => self.in_detail = !self.in_detail,
+            Key::LoginLink => pinned::LOGIN_LINK_KEY.notify_waiters(),
             Key::Help => self.with_keys = !self.with_keys,
             Key::Redraw | Key::Suspend | Key::Quit => {}
         }

@@ -35,6 +35,8 @@ export const ERRORS = {
     }),
   needs_cookie: () =>
     t("This needs the browser's login cookie; reload the page at the address where you logged in, and try again."),
+  login_link_elsewhere: () =>
+    t('This link works only on the host computer. To log another device in, run “jam devices add” there.'),
   code_declined: () => t('The request was declined on the other device.'),
   code_malformed: ({ count }) =>
     t('A code has {{count}} letters, without vowels or digits; check it on the other device.', { count }),
@@ -70,6 +72,7 @@ export const ERRORS = {
   private_needs_logins: () => t('The owner and the members of a private party need logins. Create an account first.'),
   listens_only: () => t('You may add songs at none of your parties; ask an owner for another role.'),
   not_admitting: () => t('The host admits no more people.'),
+  stay_ended: () => t('Your time as a guest is over. A valid link brings you back.'),
   no_guest_uploads: () => t('The host takes no files from guests; choose a song from the library.'),
   too_many_waiting: ({ count }) =>
     plural(

@@ -4,6 +4,7 @@
 mod approving;
 mod cdn;
 mod identities;
+mod stays;
 
 use std::io;
 use std::net::IpAddr;
@@ -38,6 +39,7 @@ use super::files;
 use super::hosted::Hosted;
 use super::limits::Limits;
 use super::passwords::Passwords;
+use super::ticket_login::TicketLogin;
 use super::tokens::{
     Grant, Payload, SigningKey, TokenError, Verified, Verifier, renewal_audience,
     unverified_payload,
@@ -81,6 +83,7 @@ pub struct Directory {
     key: OnceCell<SigningKey>,
     admin_token: OnceLock<blake3::Hash>,
     approvals: Mutex<approvals::Table>,
+    pub(super) ticket_login: TicketLogin,
     failures: IntCounterVec,
 }
 
@@ -110,6 +113,7 @@ impl Directory {
             key: OnceCell::new(),
             admin_token: OnceLock::new(),
             approvals: Mutex::default(),
+            ticket_login: TicketLogin::default(),
             failures: counters(
                 "jam_auth_failures_total",
                 "Tokens, passwords and invites that were refused, by the error's code.",
@@ -122,7 +126,7 @@ impl Directory {
     pub fn identify(&self, token: Verified) -> Result<Principal, ApiError> {
         let payload = token.payload;
         let claims = payload.claims().ok_or(ApiError::WrongToken)?;
-        self.group.read(|shard| match shard.people().holder(&claims) {
+        self.group.read(|shard| match self.holder(shard, &claims) {
             Ok(_) => Ok(Principal::Person(claims)),
             Err(denial) => Err(payload.unless_behind(shard, denial).into()),
         })
@@ -288,7 +292,8 @@ impl Directory {
         let Request { change, .. } = Request::from_wire(&asked)?;
         let op = Op::People(Box::new(asked));
         let is_routine =
-            matches!(change, Change::Refresh { .. } | Change::Uploaded(_)) && !is_theft;
+            matches!(change, Change::Refresh { .. } | Change::Uploaded(_) | Change::Visit)
+                && !is_theft;
         if is_routine {
             return self.commit(op).await;
         }

@@ -14,6 +14,8 @@ const FILE: &str = "party";
 const SECOND_FOLDER_FILE: &str = "second-folder.json";
 /// Beside that file. It exists while `jam host` fails to write a backup, and says why.
 const BACKUP_PROBLEM_FILE: &str = "backup-problem";
+/// Beside it too.
+const PASSWORD_FILE: &str = "password";
 
 /// The room and the account of the person who runs `jam host`.
 #[derive(Deserialize)]
@@ -29,6 +31,11 @@ impl Hosted {
     pub fn read(disk: &dyn Disk, data: &Path) -> io::Result<Option<Self>> {
         let Some(text) = read(disk, &data.join(FILE))? else { return Ok(None) };
         Ok(Some(serde_json::from_str(&text)?))
+    }
+
+    /// The password with which `jam host` has registered its account, if it still has that. Blocks.
+    pub fn generated_password(disk: &dyn Disk, data: &Path) -> io::Result<Option<String>> {
+        read(disk, &std::path::absolute(data)?.with_file_name(PASSWORD_FILE))
     }
 }
 

@@ -8,6 +8,7 @@
 #![allow(missing_docs, reason = "items are public only for the other crates of the node")]
 #![cfg_attr(test, allow(clippy::disallowed_methods))]
 
+mod account_device;
 mod approvals;
 mod audit;
 pub mod claim;
@@ -23,8 +24,10 @@ mod renewal;
 mod requester;
 mod song_tickets;
 pub mod ticket;
+mod ticket_login;
 pub mod tokens;
 
+pub use account_device::AccountDevice;
 pub use approvals::{code_from_hash, parse_code};
 pub use directory::{Directory, Settings, WaitingDevice};
 pub use erasure::Erasure;

@@ -1,5 +1,6 @@
 //! The parts of a node, and the tasks that they run once it belongs to a cluster.
 
+use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -64,6 +65,7 @@ pub(super) struct Parts {
     pub world: World,
     pub observer: NodeObserver,
     pub data: PathBuf,
+    pub listen: SocketAddr,
     pub clock_saver: ClockSaver,
     pub clock: Arc<NodeClock>,
     pub hub: Arc<WatchHub>,
@@ -129,6 +131,7 @@ impl Parts {
 
         Self {
             data: config.data.clone(),
+            listen: config.listen,
             clock: clock_saver.clock(),
             applied: Arc::new(Applied::new(
                 clock_saver.clock(),

@@ -178,6 +178,8 @@ impl Parts {
     }
 
     fn cluster_service(&self, joined: &Joined, reporter: Arc<Reporter>) -> ClusterService {
+        let is_party = self.machine.as_ref().is_some_and(|machine| machine.is_personal);
+        let has_one_address = !self.listen.ip().is_unspecified();
         ClusterService {
             group: joined.group.clone(),
             forwarder: joined.forwarder.clone(),
@@ -186,6 +188,7 @@ impl Parts {
             reporter,
             cluster_id: joined.cluster_id.clone(),
             grows_by_tokens: !matches!(self.setup, Setup::Manual),
+            party_listen: (is_party && has_one_address).then_some(self.listen),
         }
     }
 

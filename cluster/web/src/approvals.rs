@@ -15,10 +15,8 @@ use jam_engine::refuse;
 use jam_people::{Directory, WaitingDevice};
 use jam_proto::ids::PersonId;
 use jam_proto::people::secrets::InviteSecret;
-use jam_proto::people::{Actor, Purpose, Role};
-use jam_proto::wire::log::v1::{Admit, people_change};
+use jam_proto::people::{Purpose, Role};
 use jam_proto::wire::peer::v1::approval_step::Kind;
-use jam_proto::wire::peer::v1::{Applicant, ApprovalStep};
 use serde::Deserialize;
 use serde_json::json;
 
@@ -101,15 +99,13 @@ pub async fn approval(
     let Request { key, action } = parse(&body)?;
     let directory = &web.accounts.directory;
     let caller = Caller::of(&web, &extensions, &headers).await?;
-    let person = hex::encode(caller.person.id.0);
-    let step = |kind| ApprovalStep { key: key.clone(), person: person.clone(), kind: Some(kind) };
 
     let kind = match action {
-        Action::Open => directory.limits.codes.take(caller.person.id).map(|()| Kind::Open(true))?,
+        Action::Open => Kind::Open(true),
         Action::Decline => Kind::Decline(true),
         Action::Show | Action::Approve { .. } => Kind::Show(true),
     };
-    let entry = directory.step_approval(step(kind)).await?;
+    let entry = directory.step_approval_as(&caller.account, &key, kind).await?;
 
     if let Action::Approve { name, code, wall } = action {
         caller.expect_cookie()?;
@@ -126,9 +122,9 @@ pub async fn approval(
 
         if let Some(wall) = wall {
             let path = wall_path(directory, &wall)?;
-            directory.step_approval(step(Kind::SendWall(path))).await?;
+            directory.step_approval_as(&caller.account, &key, Kind::SendWall(path)).await?;
         } else {
-            log_in(directory, caller, applicant).await?;
+            directory.approve(&caller.account, applicant).await?;
         }
     }
 
@@ -144,24 +140,6 @@ pub async fn approval(
         })
     });
     Ok(respond(&json!({"device": device})))
-}
-
-/// The log refuses it if the approver has been logged out meanwhile.
-async fn log_in(directory: &Directory, by: Caller, applicant: &Applicant) -> Result<(), ApiError> {
-    // A repeat, after which the device may have rotated its token.
-    if by.person.devices.keys().any(|id| id.0[..] == applicant.device[..]) {
-        return Ok(());
-    }
-
-    let admit = Admit {
-        person: by.person.id.to_wire(),
-        password: by.person.password,
-        device: applicant.device.to_vec(),
-        device_name: applicant.name.clone(),
-        refresh: applicant.refresh.to_vec(),
-        ..Admit::default()
-    };
-    directory.change(Actor::Device(by.device), people_change::Kind::LogIn(admit)).await
 }
 
 fn wall_path(directory: &Directory, wall: &Wall) -> Result<String, ApiError> {

@@ -4,11 +4,9 @@
 use http::{Extensions, HeaderMap, header};
 use jam_engine::error::api_error::ApiError;
 use jam_engine::refuse;
-use jam_people::Requester;
-use jam_proto::ids::DeviceId;
+use jam_people::{AccountDevice, Requester};
 use jam_proto::limits::DEVICE_IDLE_SECS_MAX;
 use jam_proto::people::secrets::RefreshToken;
-use jam_proto::people::{Actor, Denial, Kind, Person};
 
 use super::Web;
 
@@ -16,34 +14,20 @@ const PREFIX: &str = "jam-";
 
 /// The account behind a request's access token.
 pub(super) struct Caller {
-    pub person: Person,
-    pub device: DeviceId,
+    pub account: AccountDevice,
     has_cookie: bool,
 }
 
 impl Caller {
-    /// Identifies the account that sent a request, from the current state and within its rate
-    /// limit. Guests are refused. It also notes whether the request has the login's current cookie.
+    /// Guests are refused. It also notes whether the request has the login's current cookie.
     pub async fn of(
         web: &Web,
         extensions: &Extensions,
         headers: &HeaderMap,
     ) -> Result<Self, ApiError> {
-        let who = Requester::of(extensions);
-        let directory = &web.accounts.directory;
-        let Actor::Device(device) = who.actor() else { return Err(Denial::NeedsLogin.into()) };
-        directory.limits.account.take(who.person())?;
-
-        directory.catch_up().await?;
-        let person = directory.group.read(|shard| shard.people().of_device(device).cloned());
-        let person = person.ok_or(Denial::LoggedOut)?;
-        if person.kind == Kind::Guest {
-            return Err(Denial::NeedsAccount.into());
-        }
-
-        let current = person.devices.get(&device).and_then(|it| it.refresh.last());
-        let has_cookie = read(web, headers).is_some_and(|token| current == Some(&token.hash()));
-        Ok(Self { person, device, has_cookie })
+        let account = web.accounts.directory.account_of(&Requester::of(extensions)).await?;
+        let has_cookie = read(web, headers).is_some_and(|token| account.has_refresh_token(token));
+        Ok(Self { account, has_cookie })
     }
 
     /// Required for whatever adds a way into the account, so that a stolen access token cannot

@@ -10,7 +10,8 @@ use jam_api::calls::http_error::HttpError;
 use jam_api::calls::json::{call, parse, respond};
 use jam_api::services::origin;
 use jam_engine::error::api_error::ApiError;
-use jam_people::Directory;
+use jam_people::hosted::Hosted;
+use jam_people::{AccountDevice, Directory, ticket};
 use jam_proto::error_code::ErrorCode;
 use jam_proto::people::{Actor, Denial, Person};
 use jam_proto::phrase;
@@ -59,9 +60,10 @@ pub async fn methods(
         caller.expect_cookie()?;
     }
 
-    let asks_password = asks_password(directory, &caller.person).await?;
+    let account = caller.account;
+    let asks_password = asks_password(directory, &account).await?;
     match action {
-        Action::Show => return Ok(respond(&describe(&web, &caller.person, asks_password))),
+        Action::Show => return Ok(respond(&describe(&web, &account.person, asks_password))),
         // Without the old password, only the repeat of a request succeeds.
         Action::SetPassword { password } if asks_password => {
             let request = SetPasswordRequest { old: password.clone(), password };
@@ -69,31 +71,31 @@ pub async fn methods(
         }
         Action::SetPassword { password } => {
             let hashed = directory.passwords.hash(&password).await?;
-            directory.change(Actor::Device(caller.device), Kind::SetPassword(hashed)).await?;
+            directory.change(Actor::Device(account.device), Kind::SetPassword(hashed)).await?;
         }
 
         Action::BeginLink { secret, password } => {
-            let name = &caller.person.name.folded;
+            let name = &account.person.name.folded;
             let from = origin::address_prefix(&call(&extensions, ()));
             if asks_password
-                && directory.check_password(name, &password, from).await?.id != caller.person.id
+                && directory.check_password(name, &password, from).await?.id != account.person.id
             {
                 return Err(ApiError::from(Denial::WrongPassword).into());
             }
-            return Ok(oidc::begin(&web, &headers, link_secret(&caller, secret)).await?);
+            return Ok(oidc::begin(&web, &headers, link_secret(&account, secret)).await?);
         }
 
         Action::Link { secret, state, code } => {
-            let secret = link_secret(&caller, secret);
+            let secret = link_secret(&account, secret);
             let (identity, _) = oidc::finish(&web, &headers, secret, state, code).await?;
             directory
-                .change_identity(caller.device, Kind::Link(identity))
+                .change_identity(account.device, Kind::Link(identity))
                 .await
                 .map_err(explain)?;
         }
         Action::Unlink => {
             directory
-                .change_identity(caller.device, Kind::Unlink(Done {}))
+                .change_identity(account.device, Kind::Unlink(Done {}))
                 .await
                 .map_err(explain)?;
         }
@@ -101,18 +103,37 @@ pub async fn methods(
     Ok(respond(&json!({})))
 }
 
-/// Asking for the password keeps a thief from locking the owner out. The host of `jam host` never
-/// chose one, and cannot be locked out, because that command issues login links.
-async fn asks_password(directory: &Directory, person: &Person) -> Result<bool, ApiError> {
+/// Asking for the password keeps a thief from locking the owner out. The host of `jam host` is not
+/// asked for one that they never chose, nor right after a login link, which is how they replace a
+/// forgotten one.
+async fn asks_password(directory: &Directory, account: &AccountDevice) -> Result<bool, ApiError> {
+    let AccountDevice { person, device } = account;
+    if person.password.is_empty() || ticket::is_fresh_login(directory, person, *device) {
+        return Ok(false);
+    }
+    Ok(!has_generated_password(directory, person).await?)
+}
+
+async fn has_generated_password(directory: &Directory, person: &Person) -> Result<bool, ApiError> {
     let is_host = directory.hosted().await?.is_some_and(|hosted| hosted.person == person.id.0);
-    Ok(!person.password.is_empty() && !is_host)
+    if !is_host {
+        return Ok(false);
+    }
+
+    let unreadable = |error| {
+        ApiError::Unavailable(format!("can't read the file `password` of `jam host`: {error}"))
+    };
+    match directory.in_folder(Hosted::generated_password).await.map_err(unreadable)? {
+        Some(generated) => directory.passwords.verify(&generated, person.password.clone()).await,
+        None => Ok(false),
+    }
 }
 
 /// Only nodes know the salted hash, so nobody can finish a link without the password check at its
 /// start.
-fn link_secret(caller: &Caller, secret: [u8; 32]) -> [u8; 32] {
+fn link_secret(account: &AccountDevice, secret: [u8; 32]) -> [u8; 32] {
     let mut hasher = blake3::Hasher::new_keyed(&secret);
-    hasher.update(&caller.device.0).update(caller.person.password.as_bytes()).finalize().into()
+    hasher.update(&account.device.0).update(account.person.password.as_bytes()).finalize().into()
 }
 
 fn describe(web: &Web, person: &Person, asks_password: bool) -> Value {

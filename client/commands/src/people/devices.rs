@@ -1,5 +1,7 @@
 //! `jam devices`
 
+mod add;
+
 use clap::{Args, Subcommand};
 use jam_listener::error::Failure;
 use jam_listener::options::Options;
@@ -14,9 +16,9 @@ use super::calls::{change, is_id, only_match, short_id, show_all};
 use super::logout::{Devices, log_out};
 use crate::common::run::{Context, Run};
 
-/// List the devices on which you are logged in, or log one out
+/// List the devices on which you are logged in, or log one in or out
 #[derive(Args, Debug)]
-#[command(after_help = "Examples:\n  jam devices\n  jam devices forget kitchen")]
+#[command(after_help = "Examples:\n  jam devices\n  jam devices add\n  jam devices forget kitchen")]
 pub struct DevicesArgs {
     #[command(subcommand)]
     pub verb: Option<DevicesVerb>,
@@ -24,6 +26,14 @@ pub struct DevicesArgs {
 
 #[derive(Subcommand, Debug)]
 pub enum DevicesVerb {
+    /// Log in another device of yours, without a password
+    #[command(
+        after_help = "Examples:\n  jam devices add             shows a QR code for a phone\n  jam devices add BCDF-GHJK\n\nThe device gets your whole account, so add only one that is in front of you."
+    )]
+    Add {
+        /// The code that the device shows after "Log in with a code" or `jam login --code`
+        code: Option<String>,
+    },
     /// Log out one of your devices
     #[command(visible_alias = "remove", after_help = "Example:\n  jam devices forget kitchen")]
     Forget {
@@ -41,6 +51,7 @@ impl Run for DevicesArgs {
 
         match self.verb {
             None | Some(DevicesVerb::List) => devices(options).await,
+            Some(DevicesVerb::Add { code }) => Box::pin(add::run(options, code)).await,
             Some(DevicesVerb::Forget { device }) => forget_device(options, &device).await,
         }
     }

@@ -183,7 +183,13 @@ fn usage_hint(purpose: &Purpose, uses: u32, expires_unix: i64) -> String {
         }
     };
     let uses = text::count(uses as usize, "time");
-    format!("`{command}` works {uses}, until {}", minute(expires_unix))
+    let next_steps = match purpose {
+        Purpose::Account => {
+            ". After that, `jam join 'LINK'` with a room's link plays along, and `jam library add DIR` shares songs"
+        }
+        _ => "",
+    };
+    format!("`{command}` works {uses}, until {}{next_steps}", minute(expires_unix))
 }
 
 /// The secret of a shared link, which the node chooses.

@@ -7,20 +7,20 @@ use jam_listener::error::Failure;
 use jam_listener::net::connection::ask_unauthenticated;
 use jam_listener::net::login::{Login, Saved};
 use jam_listener::options::Options;
+use jam_listener::options::downloads::Owner;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::people::Purpose;
 use jam_proto::people::secrets::{InviteSecret, RefreshToken};
 use jam_proto::wire::v1::{self as wire, Credentials};
 use jam_world::World;
-use serde_json::json;
 
 use super::folder::{Folder, PASSWORD, unusable};
+use super::{login_ticket, ownership};
 
 /// The name of this machine's login.
 pub(super) const DEVICE: &str = "jam host";
 /// The lifetime of the invites that `jam host` makes for itself.
 pub(super) const OWN_INVITE_LIFETIME: Duration = Duration::from_secs(300);
-const TICKET_LIFETIME_SECS: i64 = 3600;
 /// This is more than the number of machines in a cluster.
 const NAMES_TRIED: usize = 20;
 
@@ -88,7 +88,7 @@ pub(super) async fn log_in(
     let people = ask(admin, "the accounts", async |mut node| {
         node.list_people(wire::ListPeopleRequest::default()).await
     });
-    let people = people.await?.people;
+    let wire::ListPeopleReply { people, locked, .. } = people.await?;
     let state = folder.state();
     let exists = |id: &[u8]| people.iter().any(|person| person.id == id);
     let former = state.former_persons().find(|id| exists(id));
@@ -99,9 +99,10 @@ pub(super) async fn log_in(
         folder.update(|state| state.person = former)?;
     }
 
+    ownership::note_lock(folder, &locked)?;
     let own = folder.state().person;
     let reply = if exists(&own) {
-        let invite = ticket(folder)?.0.to_vec();
+        let invite = login_ticket::issue(&folder.path, &folder.state())?.0.to_vec();
         send_login(local, Credentials { invite, ..device }).await?
     } else if own.is_empty() || may_replace {
         register(local, admin, folder, device).await?
@@ -111,24 +112,10 @@ pub(super) async fn log_in(
 
     let saved = Saved::new(local.reach()?, token, reply, World::real().clock.unix_secs());
     folder.update(|state| state.person.clone_from(&saved.person))?;
-    if state.device_person == saved.person {
-        local.move_downloads(&state.device, &RefreshToken(saved.refresh));
-    }
+    let previous = Owner { person: state.device_person.clone(), device: state.device.clone() };
+    local.pass_downloads(Some(previous), &Owner::of(&saved));
     note_device(folder, &saved)?;
     save_login(local, folder, saved)
-}
-
-/// Leaves a ticket in the node's folder that logs one device in as the host. It replaces the
-/// previous ticket.
-pub(super) fn ticket(folder: &Folder) -> Result<InviteSecret, Failure> {
-    let secret = InviteSecret(rand::random());
-    let ticket = json!({
-        "id": hex::encode(secret.id().0),
-        "person": hex::encode(folder.state().person),
-        "expires_unix": World::real().clock.unix_secs() + TICKET_LIFETIME_SECS,
-    });
-    folder.write("node/login-ticket", &ticket.to_string())?;
-    Ok(secret)
 }
 
 pub(super) async fn invite(

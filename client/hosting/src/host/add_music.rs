@@ -67,7 +67,14 @@ pub(super) fn running_host(options: &Options, args: &HostArgs) -> Result<Option<
     if !args.add || args.folders.is_empty() || needs_start {
         return Ok(None);
     }
+    running_folder(options, args)
+}
 
+/// The data folder of the running host that the command line means.
+pub(super) fn running_folder(
+    options: &Options,
+    args: &HostArgs,
+) -> Result<Option<PathBuf>, Failure> {
     let data = defaults::path(options, args)?;
     if is_locked(&data) {
         return Ok(Some(data));
@@ -109,7 +116,7 @@ pub(super) async fn request(
 
 /// The host could not read a request that root has written, and its user could not open the lock
 /// afterwards. The node has written its token as that user.
-fn expect_same_user(data: &Path) -> Result<(), Failure> {
+pub(super) fn expect_same_user(data: &Path) -> Result<(), Failure> {
     // Without a token, the exchange reports what is wrong.
     let Ok(Some(owner)) = other_owner(&data.join(hosts::ADMIN_TOKEN)) else { return Ok(()) };
     let advice = format!("run this as the user who hosts the party: sudo -u '#{owner}' jam host …");

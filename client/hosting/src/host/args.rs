@@ -1,6 +1,6 @@
 //! The arguments of `jam host`.
 
-use std::net::{IpAddr, Ipv4Addr, SocketAddr, ToSocketAddrs};
+use std::net::{IpAddr, SocketAddr};
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -11,13 +11,14 @@ use jam_listener::options::player_args::{ChannelArg, Choices};
 use jam_listener::options::value_sources::ValueSources;
 use tonic::transport::Uri;
 
+use super::listen::{self, Listen};
 use crate::bridge::args::BridgeFlags;
 use crate::cluster::backup::args::BackupPlace;
 
 /// Host a party: play a music folder, and show a QR code for guests
 #[derive(Args, Debug, Clone)]
 #[command(
-    after_help = "Examples:\n  jam host ~/Music\n  jam host --add /mnt/usb   adds a folder, also while the party runs\n  jam host --join TOKEN     on a second or third machine\n  jam host --recover        when the other machines are gone\n  jam host --restore FILE ~/Music\n\nCtrl-C stops the party, and the same command resumes it."
+    after_help = "Examples:\n  jam host ~/Music\n  jam host --add /mnt/usb   adds a folder, also while the party runs\n  jam host --login-link     logs your browser in, while the party runs\n  jam host --join TOKEN     on another machine that you trust\n  jam host --recover        when the other machines are gone\n  jam host --restore FILE ~/Music\n\nCtrl-C stops the party, and the same command resumes it.\nA friend's laptop plays along and shares songs with an account from `jam people invite`."
 )]
 pub struct HostArgs {
     #[command(flatten)]
@@ -45,19 +46,31 @@ pub struct HostArgs {
     /// Read that account's password from a file instead of asking for it
     #[arg(long, value_name = "FILE", requires = "subsonic")]
     pub(crate) subsonic_password_file: Option<PathBuf>,
-    /// The address to listen on; port 0 picks a free one. The default also accepts IPv6 from this
-    /// machine's own networks
-    #[arg(long, value_name = "HOST:PORT", default_value = "0.0.0.0:7700", value_parser = socket)]
+    /// The address to listen on; port 0 picks a free one. `default` is 0.0.0.0:7700, and IPv6 from
+    /// this machine's own networks [default: the one that was given last, or `default`]
+    #[arg(id = "listen", long = "listen", value_name = "HOST:PORT")]
+    pub(crate) chosen_listen: Option<Listen>,
+    /// The address of that choice.
+    #[arg(skip = listen::DEFAULT)]
     pub(crate) listen: SocketAddr,
+    /// Print a new link that logs a browser on this machine in to the running party, and exit; only
+    /// on the command line
+    #[arg(long, hide_env = true)]
+    pub(crate) login_link: bool,
     /// The folder for the party's data [default: ~/.local/share/jam/host, or …/joined with --join]
     #[arg(long, value_name = "DIR")]
     pub(crate) data: Option<PathBuf>,
-    /// Add this machine to another one's party, with a token from `jam cluster invite`
+    /// Make this machine a full member of a party, with a token from `jam cluster invite`; it
+    /// stores all of the party's data
     #[arg(long, value_name = "TOKEN", hide_env_values = true)]
     pub(crate) join: Option<String>,
     /// Return to the party that this machine joined last, without a token
     #[arg(long)]
     pub(crate) rejoin: bool,
+    /// With --join or --rejoin: this machine is the host's own, so it keeps the party's data if it
+    /// is removed [default: if it has the host's user name or account]
+    #[arg(long)]
+    pub(crate) own: bool,
     /// Go on without machines that are gone: found a new cluster from this machine's data
     #[arg(long, hide_env = true)]
     pub(crate) recover: bool,
@@ -143,6 +156,7 @@ impl HostArgs {
     pub(crate) fn apply_sources(&mut self) {
         let sources = &self.sources;
         self.recover = sources.is_typed("recover");
+        self.login_link = sources.is_typed("login_link");
         self.yes = sources.is_typed("yes");
         self.keep_logins = sources.is_typed("keep_logins");
         if !sources.is_typed("restore") {
@@ -164,6 +178,12 @@ impl HostArgs {
 
         self.has_listen = sources.is_typed_or_from_variable("listen");
         self.choices = Choices::new(sources, self.volume, self.cache_mb, &self.channel);
+        self.set_listen(self.chosen_listen);
+    }
+
+    pub(crate) fn set_listen(&mut self, choice: Option<Listen>) {
+        self.chosen_listen = choice;
+        self.listen = choice.map_or(listen::DEFAULT, Listen::address);
     }
 
     /// The typed flags that take effect only when a party starts.
@@ -188,7 +208,7 @@ impl HostArgs {
     /// Whether IPv6 is accepted in addition to `--listen`. An explicit address is used exactly as
     /// given.
     pub(crate) fn local_ipv6(&self) -> bool {
-        !self.has_listen && self.listen.ip() == Ipv4Addr::UNSPECIFIED
+        matches!(self.chosen_listen, None | Some(Listen::Default))
     }
 
     /// Refuses flags that conflict or that have unusable values.
@@ -204,6 +224,10 @@ impl HostArgs {
         }
         if self.keep_logins && !self.recover {
             return Err(Failure::Usage("--keep-logins works only with --recover".to_owned()));
+        }
+
+        if self.login_link && (self.recover || self.restore.is_some()) {
+            return Err(Failure::Usage("run --login-link once the party has started".to_owned()));
         }
 
         let modes = [self.recover, self.restore.is_some(), self.join.is_some()];
@@ -229,9 +253,4 @@ fn public_url(text: &str) -> Result<String, &'static str> {
     } else {
         Ok(text.to_owned())
     }
-}
-
-fn socket(text: &str) -> Result<SocketAddr, &'static str> {
-    let found = text.to_socket_addrs().ok().and_then(|mut found| found.next());
-    found.ok_or("must be an address of this machine with a port, such as 0.0.0.0:7700")
 }

@@ -10,29 +10,29 @@ use jam_listener::options::Options;
 use jam_screen::{pinned, screen};
 use serde_json::{Value, json};
 
-use super::account;
+use super::login_ticket;
 use super::party::{Link, Party};
 
 const UNENCRYPTED: &str = "The link is not encrypted: use it only on a network that you trust.";
-const LOGIN_LINK: &str = "login-link";
+const OTHER_DEVICES: &str = "To log your phone in, run `jam devices add`.\n\
+    A friend's laptop plays along and shares songs with an account from `jam people invite`.";
 
-/// Prints the guests' link, and the host's own login link.
+/// Prints the guests' link, and how the host gets a login link.
 pub(super) async fn welcome(party: &Party<'_>, link: &Link) -> Result<(), Failure> {
-    let secret = account::ticket(party.folder)?.reveal();
-    let login = format!("http://{}/j/{}#login={secret}", party.server(), party.room);
-    party.folder.write(LOGIN_LINK, &login)?;
-    let file = party.folder.path.join(LOGIN_LINK).display().to_string();
+    let data = &party.folder.path;
+    login_ticket::new_link(data, &party.folder.state())?;
+    let file = data.join(login_ticket::LINK_FILE).display().to_string();
 
-    // Anything but a terminal may be a log.
-    let own = if stdout().is_terminal() {
-        format!("Only for you, to log your browser in once:\n  {login}")
+    let command = format!("`{} --login-link`", party.user.host_command(data));
+    let own = if stdout().is_terminal() && !party.args.headless {
+        format!("To log your browser in, press l, or run {command}.")
     } else {
-        format!("A link that logs your browser in once is in {file}")
+        format!("To log your browser in, run {command}.")
     };
 
     let (mut object, text) = describe(party, link);
     object["login_link_file"] = file.into();
-    print(&party.user, object, format!("{own}\n\n{text}")).await;
+    print(&party.user, object, format!("{own}\n{OTHER_DEVICES}\n\n{text}")).await;
     Ok(())
 }
 
@@ -78,9 +78,9 @@ fn describe(party: &Party<'_>, link: &Link) -> (Value, String) {
     } else if public.is_some() {
         UNENCRYPTED
     } else if party.args.listen.ip().is_loopback() {
-        "This link works only on this machine, because --listen is a loopback address."
+        "This link works only on this machine. `--listen 0.0.0.0:7700` lets guests in."
     } else if reachable::is_local_only(&url) && misses_ipv6(party) {
-        "This network has only IPv6, so the link works only here. Leave out --listen to use IPv6."
+        "This network has only IPv6, so the link works only here. `--listen default` uses IPv6."
     } else if reachable::is_local_only(&url) {
         "This machine has no network, so the link works only here. A new one follows once it has."
     } else {

@@ -1,5 +1,5 @@
-//! Carries `--public-url` and `--allow-fetch` into another data folder of this machine, and names
-//! the music that stays behind.
+//! Carries `--listen`, `--public-url` and `--allow-fetch` into another data folder of this machine,
+//! and names the music that stays behind.
 //!
 //! As for the second folder, only the host's account shows that the party is the same. It is known
 //! after the login, so the node has to start again with the flags. They are not applied on a guess,
@@ -14,6 +14,7 @@ use jam_listener::options::Options;
 use jam_listener::print::text;
 
 use super::folder::{Folder, STATE, State, read_state};
+use super::listen::{Listen, Reach};
 use super::{banner, defaults};
 
 /// Takes over what this data folder has not chosen itself, and returns whether the node has to
@@ -23,7 +24,8 @@ pub(super) async fn inherit(options: &Options, folder: &Folder) -> Result<bool, 
     let Some(earlier) = last_used(folder, &others) else { return Ok(false) };
 
     let mut state = folder.state();
-    let flags = take_flags(&mut state, &earlier);
+    let mut flags = take_flags(&mut state, &earlier);
+    flags.extend(take_listen(&mut state, &earlier));
     let music = music_left_behind(&state, &earlier);
     if flags.is_empty() && music.is_empty() {
         return Ok(false);
@@ -33,7 +35,7 @@ pub(super) async fn inherit(options: &Options, folder: &Folder) -> Result<bool, 
 
     if !flags.is_empty() {
         let text = format!(
-            "This party keeps {}, which it had on this machine before. The value `none` clears a flag.",
+            "This party keeps {}, which it had on this machine before. The value `none` clears a flag, and `default` the address.",
             flags.join(" and ")
         );
         banner::notice(options, "settings_kept", &text).await;
@@ -80,6 +82,23 @@ fn take_flags(state: &mut State, earlier: &State) -> Vec<String> {
         taken.push(format!("`--allow-fetch {}`", text::clean(&own.allow_fetch.join(","))));
     }
     taken
+}
+
+/// Returns the flag, if `state` has gained it. Loopback does not follow, since it would cut this
+/// machine off from the one that it has joined. The port stays, since both folders may be running.
+fn take_listen(state: &mut State, earlier: &State) -> Option<String> {
+    if state.chosen_listen().is_some() {
+        return None;
+    }
+    let before = earlier.chosen_listen()?;
+    if before.reach() != Reach::OneNetwork || !before.is_available() {
+        return None;
+    }
+
+    let mut address = before.address();
+    address.set_port(state.last_run.as_ref()?.listen.port());
+    state.listen = Some(Listen::Exactly(address));
+    Some(format!("`--listen {address}`"))
 }
 
 /// The earlier sources that the user has to be told of. They do not follow by themselves, since

@@ -18,6 +18,8 @@ use serde_json::json;
 
 use super::args::HostArgs;
 use super::copying_record::Record;
+use super::listen::{self, Listen};
+use super::ownership_record::Ownership;
 
 pub(super) const BACKUPS: &str = "backups";
 /// How many daily backups stay.
@@ -52,6 +54,7 @@ pub(super) struct State {
     pub has_taken_over: bool,
     /// The node has joined in place of the founder, with the account of the party's host.
     pub replaces_founder: bool,
+    pub ownership: Ownership,
     /// The id of a joined node, and the room that its last token named.
     pub node: Option<u64>,
     pub token_room: String,
@@ -81,15 +84,14 @@ pub(super) struct State {
     /// The secret of the guests' link.
     #[serde(with = "hex")]
     pub invite: [u8; 16],
-    /// The id of the room's standing link, if that is another one. The two end together.
-    #[serde(with = "hex")]
-    pub twin_invite: Vec<u8>,
     /// Sources that were set to copy everything. An operator may have turned that off since.
     pub copied_sources: Vec<String>,
     pub copying: Record,
     /// The music was paused only because the host ended the party.
     pub resumes: bool,
     pub last_run: Option<LastRun>,
+    /// The last `--listen`. Read it with [`Self::chosen_listen`].
+    pub listen: Option<Listen>,
     /// `--public-url` was given for this data folder, if only as `none`.
     pub has_chosen_public_url: bool,
     /// The same for `--allow-fetch`.
@@ -102,6 +104,7 @@ pub(super) struct State {
 /// `allow_fetch`.
 #[derive(Clone, Serialize, Deserialize)]
 pub(super) struct LastRun {
+    /// With the port that the node got.
     pub listen: SocketAddr,
     #[serde(default)]
     has_listen: bool,
@@ -115,26 +118,27 @@ pub(super) struct LastRun {
 impl LastRun {
     pub fn of(args: &HostArgs, listen: SocketAddr) -> Self {
         let HostArgs { output, host, public_url, allow_fetch, .. } = args.clone();
-        Self { listen, has_listen: args.has_listen, output, host, public_url, allow_fetch }
+        Self { listen, has_listen: !args.local_ipv6(), output, host, public_url, allow_fetch }
     }
 
     /// Applies these flags to `args`, except for those that were given.
     pub fn fill_in(&self, args: &mut HostArgs) {
-        if !args.has_listen {
-            // Earlier releases did not save `has_listen`. `args.listen` is the default here, so a
-            // saved address that differs from it must have been given.
-            args.has_listen = self.has_listen || self.listen != args.listen;
-            args.listen = self.listen;
-        }
         args.output = args.output.take().or_else(|| self.output.clone());
         args.host = args.host.take().or_else(|| self.host.clone());
     }
 }
 
-/// Without `--public-url` or `--allow-fetch`, the values of the last run apply. `none` clears them.
+/// Without `--listen`, `--public-url` or `--allow-fetch`, the values of the last run apply. `none`
+/// clears the last two.
 pub(super) fn resolve_remembered(path: &Path, args: &mut HostArgs) {
     // A damaged state is reported when the folder is opened.
-    if let Ok(Some(State { last_run: Some(last_run), .. })) = read_state(path) {
+    let state = read_state(path).ok().flatten().unwrap_or_default();
+    if !args.has_listen {
+        // The config file may have a value too, which can be older than the last choice.
+        args.set_listen(listen::narrowest([args.chosen_listen, state.chosen_listen()]));
+    }
+
+    if let Some(last_run) = state.last_run {
         if args.public_url.is_empty() {
             args.public_url = last_run.public_url;
         }
@@ -154,6 +158,14 @@ pub(super) struct Server {
 }
 
 impl State {
+    /// An earlier release has saved the choice only with its last run, and the earliest ones
+    /// without `has_listen`.
+    pub fn chosen_listen(&self) -> Option<Listen> {
+        let run = self.last_run.as_ref();
+        let given = run.filter(|run| run.has_listen || run.listen != listen::DEFAULT);
+        self.listen.or(given.map(|run| Listen::Exactly(run.listen)))
+    }
+
     /// Whether somebody else hosts the party.
     pub fn is_friend(&self) -> bool {
         self.is_joined && !self.replaces_founder
@@ -170,7 +182,6 @@ impl State {
     pub fn reset_room(&mut self) {
         self.room = RoomCode::from_random(rand::random()).to_string();
         self.invite = rand::random();
-        self.twin_invite.clear();
         self.is_room_ready = false;
         self.is_visiting = false;
     }
@@ -248,10 +259,7 @@ impl Folder {
 
     /// Replaces a file with one line that only this user can read.
     pub fn write(&self, name: &str, line: &str) -> Result<(), Failure> {
-        let disk = World::real().disk;
-        let text = format!("{line}\n");
-        replace_secret(disk.as_ref(), &self.path.join(name), text.as_bytes())
-            .map_err(|error| unusable(&self.path, error))
+        write(&self.path, name, line)
     }
 
     /// Removes a file, if it exists.
@@ -282,6 +290,14 @@ impl Folder {
     pub fn node(&self) -> PathBuf {
         self.path.join(NODE)
     }
+}
+
+/// As [`Folder::write`], for a folder that this process has not opened.
+pub(super) fn write(path: &Path, name: &str, line: &str) -> Result<(), Failure> {
+    let disk = World::real().disk;
+    let text = format!("{line}\n");
+    replace_secret(disk.as_ref(), &path.join(name), text.as_bytes())
+        .map_err(|error| unusable(path, error))
 }
 
 /// Returns `None` if `jam host` has not used this folder.

@@ -27,8 +27,8 @@ use super::args::HostArgs;
 use super::folder::Folder;
 use super::party::{Link, Party};
 use super::{
-    banner, earlier_settings, music, next_party, node, quorum, rejoin, schedule, second_folder,
-    speakers, watch,
+    banner, earlier_settings, listen_memory, music, next_party, node, quorum, rejoin, schedule,
+    second_folder, speakers, watch,
 };
 
 /// How long the player gets to close its device and restore the terminal.
@@ -128,6 +128,7 @@ impl<'a> Player<'a> {
             () = end.recv() => return Ok(()),
         };
 
+        listen_memory::save_copy(self.local, self.folder)?;
         if !self.has_opened && earlier_settings::inherit(self.local, self.folder).await? {
             self.needs_restart = true;
             return Ok(());

@@ -18,8 +18,9 @@ use super::args::HostArgs;
 use super::folder::{self, Folder};
 use super::logins::{self, Logins};
 use super::node::{self, Node};
+use super::second_folder::Copier;
 use super::sources::Sources;
-use super::{banner, defaults, feed_keys, prompt, quorum, swap, takeover};
+use super::{banner, defaults, feed_keys, ownership, prompt, quorum, removal, swap, takeover};
 use crate::cluster::recover::last_state;
 
 /// A node that has just started gets this long to find the others.
@@ -89,6 +90,8 @@ async fn from_stopped_node(
     args: &HostArgs,
     folder: &Folder,
 ) -> Result<jam_backup::State, Failure> {
+    ownership::note_flag(folder, args)?;
+    Box::pin(removal::before_start(typed, folder, args)).await?;
     if !folder.node().exists() {
         return Err(no_party(&folder.path));
     }
@@ -108,7 +111,8 @@ async fn from_stopped_node(
         state = asking => state,
         failure = node.exited() => Err(failure),
     };
-    node.stop().await;
+    let exit = node.stop().await;
+    Box::pin(removal::after_exit(typed, folder, exit, &Copier::new(&folder.path))).await?;
     state
 }
 

@@ -44,7 +44,7 @@ export async function redeemHostLogin(code) {
   hostLogin.secret = '';
   if (failure && !hasAccount()) {
     return gate(
-      t('This login link has ended'),
+      failure.code === 'forbidden' ? t('That did not work') : t('This login link has ended'),
       explain(failure),
       link('/login', 'button', t('Log in with a password')),
     );
@@ -68,6 +68,12 @@ export function endedView() {
       explain(failure),
       button(t('Log in'), () => location.assign(`${BASE}/login`), { className: 'primary' }),
     );
+  }
+
+  if (failure.phrase?.id === 'stay_ended') {
+    // The page learns by this that its login waits for a link. A failure leaves that to the next renewal.
+    nodes.renew().catch(() => {});
+    return gate(t('The party is over'), explain(failure), home);
   }
 
   if (failure.code === 'room_closed') return gate(t('The party is over'), explain(failure), recapLink(code), home);

@@ -7,6 +7,7 @@ use jam_engine::disk::identity::Id;
 use jam_engine::error::api_error::ApiError;
 use jam_engine::refuse;
 use jam_engine::task::cpu_share;
+use jam_people::ticket::Unproxied;
 use jam_people::tokens::{Grant, LIFETIME_SECS};
 use jam_people::{Directory, names, ticket};
 use jam_proto::ids::{DeviceId, PersonId};
@@ -88,6 +89,7 @@ impl AuthService {
         };
         self.directory.limits.take_login(guest_invite, from)?;
 
+        let unproxied = request.extensions().get::<Unproxied>().cloned();
         let Credentials { name, password, invite, device, refresh_token } = request.into_inner();
         let token = RefreshToken::from_wire(&refresh_token)?;
         if let Some(id) = guest_invite {
@@ -95,15 +97,15 @@ impl AuthService {
         }
         let invite = if invite.is_empty() { None } else { Some(InviteSecret::from_wire(&invite)?) };
 
-        // A guest who registers keeps their id, and the audit log must name that one.
-        let known_id =
-            self.directory.group.read(|shard| Some(shard.people().of_device(token.device())?.id));
-        let person_id = match (method, known_id) {
-            (LoginMethod::Register, Some(id)) => id,
-            _ => PersonId(rand::random()),
-        };
+        if let (LoginMethod::Enter, Some(link)) = (method, invite_id)
+            && self.directory.is_returning_guest(token, link).await?
+        {
+            let guest = Actor::Device(token.device());
+            return self.grant(guest, Kind::Accept(link.to_wire()), token).await;
+        }
+
         let admit = Admit {
-            person: person_id.to_wire(),
+            person: self.person_id(method, token).to_wire(),
             invite: invite.map(|invite| invite.id().to_wire()).unwrap_or_default(),
             device: token.device().to_wire(),
             device_name: device,
@@ -123,11 +125,11 @@ impl AuthService {
             }
             LoginMethod::Recover => self.with_password(Kind::Recover, admit, &password).await?,
             LoginMethod::Enter => Kind::Enter(Admit { name: Some(names::parse(&name)?), ..admit }),
-            // A request with an invite and no name redeems a login ticket.
             LoginMethod::LogIn => {
                 let person = match invite {
+                    // A request with an invite and no name redeems a login ticket.
                     Some(secret) if name.is_empty() => {
-                        ticket::redeem(&self.directory, secret, token.device()).await?
+                        ticket::redeem(&self.directory, secret, token.device(), unproxied).await?
                     }
                     _ => {
                         self.directory.check_password(&names::fold(&name), &password, from).await?
@@ -140,7 +142,17 @@ impl AuthService {
                 })
             }
         };
-        self.grant(change, token).await
+        self.grant(Actor::Anonymous, change, token).await
+    }
+
+    /// A guest who registers keeps their id, and the audit log must name that one.
+    fn person_id(&self, method: LoginMethod, token: RefreshToken) -> PersonId {
+        let known_id =
+            self.directory.group.read(|shard| Some(shard.people().of_device(token.device())?.id));
+        match (method, known_id) {
+            (LoginMethod::Register, Some(id)) => id,
+            _ => PersonId(rand::random()),
+        }
     }
 
     /// Builds a change that sets a password. Hashing is expensive, so the password is hashed only
@@ -210,15 +222,20 @@ impl AuthService {
             old: old.hash().to_wire(),
             next: next.hash().to_wire(),
         };
-        self.grant(Kind::Refresh(rotate), next).await
+        self.grant(Actor::Anonymous, Kind::Refresh(rotate), next).await
     }
 
     /// Makes a change after which `token` is the current one of its device, and gives that device
     /// an access token.
-    async fn grant(&self, change: Kind, token: RefreshToken) -> Result<Login, ApiError> {
+    async fn grant(
+        &self,
+        actor: Actor,
+        change: Kind,
+        token: RefreshToken,
+    ) -> Result<Login, ApiError> {
         let directory = &self.directory;
         let sign = directory.signer().await?;
-        directory.change(Actor::Anonymous, change).await?;
+        directory.change(actor, change).await?;
 
         let device = token.device();
         let found = directory.group.read(|shard| {

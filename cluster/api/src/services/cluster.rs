@@ -1,6 +1,7 @@
 //! The `Cluster` service, with which operators inspect and change the members, and take backups.
 //! Most of its calls are implemented in modules of their own.
 
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -58,6 +59,8 @@ pub struct ClusterService {
     pub cluster_id: Vec<u8>,
     /// Whether this node was set up by `--found` or `--join`. The log learns that a little later.
     pub grows_by_tokens: bool,
+    /// The only address on which this node listens, if `jam host` runs it so.
+    pub party_listen: Option<SocketAddr>,
 }
 
 impl ClusterService {

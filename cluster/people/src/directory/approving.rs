@@ -62,7 +62,7 @@ impl Directory {
     }
 
     /// Applies a step to the leader's table.
-    pub async fn step_approval(&self, step: ApprovalStep) -> Result<Approval, ApiError> {
+    pub(crate) async fn step_approval(&self, step: ApprovalStep) -> Result<Approval, ApiError> {
         let deadline = Instant::now() + self.group.distance().extend_timeout(LEADER_TIMEOUT);
         let step = &step;
         let attempt = |leader: Leader| async move {

@@ -15,7 +15,7 @@ use tokio::time::sleep;
 use tonic::Status;
 
 use super::client::Credential;
-use super::{Admission, PendingAdmission, api_token, pending};
+use super::{Admission, PendingAdmission, api_token, exposure, pending};
 use crate::calls::http_error::HttpError;
 use crate::calls::{Call, Rights, phrases};
 use crate::config::origins::{self, has_grpc_content};
@@ -75,6 +75,7 @@ pub(super) async fn admit_and_serve<F: Future<Output = Response>>(
             admission.confirm_refusal(refusal, token).await
         }
         Ok(credential) => {
+            mark_if_unproxied(&mut request, &call, &caller);
             let extensions = request.extensions_mut();
             extensions.insert(who);
             extensions.insert(RemoteAddress(caller.from));
@@ -108,6 +109,14 @@ pub(super) async fn admit_and_serve<F: Future<Output = Response>>(
         response.headers_mut().insert(TOKEN_TAKEN_HEADER, HeaderValue::from_static("1"));
     }
     response.map(|body| Answer::holding(body, in_progress))
+}
+
+/// Only a login needs to know, so other calls are spared the work.
+fn mark_if_unproxied(request: &mut Request, call: &Call, caller: &Caller) {
+    let may_log_in = call.rights == Rights::Anybody && request.method() == Method::POST;
+    if may_log_in && let Some(unproxied) = exposure::unproxied(request, caller.from.ip()) {
+        request.extensions_mut().insert(unproxied);
+    }
 }
 
 /// Puts the node id from the caller's certificate into the headers. A value that the caller has
