@@ -23,6 +23,7 @@ mod person;
 mod replay;
 pub mod rights;
 pub mod secrets;
+mod stay;
 mod stays;
 mod wire;
 

@@ -16,7 +16,6 @@ mod features;
 mod gains;
 mod hooks;
 mod hostings;
-mod key_epoch;
 pub(crate) mod levels;
 mod library;
 mod lifetimes;
@@ -33,7 +32,6 @@ mod replay;
 mod rights;
 mod rooms;
 mod sessions;
-mod settings;
 mod stamps;
 mod tracks;
 mod uses;
@@ -214,7 +212,7 @@ impl Shard {
     /// Snapshots and recorded histories have no phrases.
     pub fn apply_phrased(&mut self, term: u64, entry: &log::LogEntry) -> Applied {
         let times = self.stamp(term, entry);
-        let erasable = self.erasable(entry);
+        let erasable = erasures::Erasable::before(self, entry);
         self.features.playlists.expire_trash(&mut CoreEditor(&mut self.core), times.aged);
         let sources_before =
             matches!(entry.op, Some(Op::Library(_))).then(|| self.core.library.sources.clone());

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use imbl::OrdSet;
 
-use super::stays::Stay;
+use super::stay::Stay;
 use crate::author::Author;
 use crate::ids::{DeviceId, InviteId, PersonId, RoomCode, TokenHash, TrackId};
 use crate::limits::{ACCOUNT_QUOTA, GUEST_QUOTA, Quota};

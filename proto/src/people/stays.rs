@@ -12,35 +12,16 @@ use imbl::OrdMap;
 use super::People;
 use super::change::{Actor, Change, Request};
 use super::person::{Kind, Person};
+use super::stay::{DAY_SECS, Stay};
 use crate::ids::{InviteId, PersonId, RoomCode};
 use crate::limits::DEVICE_IDLE_SECS_MAX;
 use crate::room::Room;
 use crate::time::SharedTime;
-use crate::wire::log::v1 as log;
 
-const DAY_SECS: i64 = 24 * 3600;
-/// A page that is left open never goes away, and some rooms never call a last song. This is as long
-/// as the link of `jam host` lasts.
-const STAY_SECS_MAX: i64 = 30 * DAY_SECS;
 /// The time that guests have who came before there were stays.
 const GRACE_SECS: i64 = 30 * DAY_SECS;
 
 pub(crate) type Rooms = OrdMap<RoomCode, Arc<Room>>;
-
-/// A guest's time in one room. All dates are in seconds since 1970.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Stay {
-    /// When the guest last followed a valid link into the room.
-    pub came_unix: i64,
-    pub seen_unix: i64,
-    /// When the first last song since `came_unix` was called.
-    last_song_unix: Option<i64>,
-    /// The stay does not end before this.
-    kept_until_unix: i64,
-    /// The stay had ended when the guest was seen in another room. Unlike the dates, this also
-    /// binds the rules that have no clock.
-    pub is_closed: bool,
-}
 
 /// A link that a request follows, and that admits people now.
 pub(crate) struct ValidLink {
@@ -56,29 +37,6 @@ pub(crate) struct Dated<'a> {
     pub rooms: &'a Rooms,
     pub now: SharedTime,
     pub now_unix: i64,
-}
-
-impl Stay {
-    fn beginning(now_unix: i64) -> Self {
-        Self { came_unix: now_unix, seen_unix: now_unix, ..Self::default() }
-    }
-
-    fn has_ended(self, now_unix: i64) -> bool {
-        let last_moment = self.last_song_unix.unwrap_or(i64::MAX).min(self.seen_unix);
-        let latest_end = self.came_unix.saturating_add(STAY_SECS_MAX);
-        let end = last_moment.saturating_add(DAY_SECS).min(latest_end);
-        self.is_closed || now_unix >= end.max(self.kept_until_unix)
-    }
-
-    pub(super) fn to_wire(self) -> log::Stay {
-        let Self { came_unix, seen_unix, last_song_unix, kept_until_unix, is_closed } = self;
-        log::Stay { came_unix, seen_unix, last_song_unix, kept_until_unix, is_closed }
-    }
-
-    pub(super) fn from_wire(wire: log::Stay) -> Self {
-        let log::Stay { came_unix, seen_unix, last_song_unix, kept_until_unix, is_closed } = wire;
-        Self { came_unix, seen_unix, last_song_unix, kept_until_unix, is_closed }
-    }
 }
 
 impl People {

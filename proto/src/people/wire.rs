@@ -10,7 +10,7 @@ use super::invite_table::Invite;
 use super::invites::Terms;
 use super::joined_hosts::{JoinedHost, Machine};
 use super::person::{Device, Kind, Membership, Name, Person};
-use super::stays::Stay;
+use super::stay::Stay;
 use crate::convert::{Malformed, instant};
 use crate::ids::{DeviceId, InviteId, PersonId, PublicKey, TokenHash, TrackId};
 use crate::rules::Role;

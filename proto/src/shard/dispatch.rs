@@ -10,6 +10,8 @@ use super::rooms::RoomEditor;
 use super::{Applied, Outcome, Shard, Times, library};
 use crate::answer::Count;
 use crate::command::Rejection;
+use crate::convert::Malformed;
+use crate::settings::{Cap, Toggle};
 use crate::wire::log::v1 as log;
 
 /// A change, bound to the code that applies it.
@@ -56,6 +58,16 @@ impl Shard {
             let answer = with_plays(core, features, |plays, cx| plays.apply(cx, change, proposal))?;
             Ok(answer.into_answer())
         })
+    }
+
+    pub(super) fn set_setting(&mut self, setting: &log::ClusterSetting) -> Result<(), Malformed> {
+        let changed = self.core.settings.with(&setting.name, &setting.value);
+        self.core.settings = changed.map_err(|_| Malformed::Missing("a valid cluster setting"))?;
+        self.sessions.set_limit(self.core.settings.cap(Cap::Sessions));
+
+        let reports_private = self.core.settings.is_on(Toggle::ReportPrivatePlays);
+        self.features.plays.report_private_from(reports_private.then_some(self.core.last_stamp));
+        Ok(())
     }
 }
 

@@ -19,57 +19,52 @@ pub(super) struct Erasable {
     is_deletion: bool,
 }
 
-impl Shard {
-    /// A number that rises with each log entry that erases somebody's data.
-    pub fn erasures(&self) -> u64 {
-        let playlists = self.features.playlists.trash.erasures;
-        self.core.people.forgotten().saturating_add(playlists).saturating_add(self.other_erasures)
-    }
-
-    pub(super) fn erasable(&self, entry: &log::LogEntry) -> Erasable {
-        Erasable {
-            level: self.core.level,
-            rooms: self.core.rooms.len(),
-            trash: self.features.playlists.trash.all.lists.clone(),
-            is_deletion: entry.op.as_ref().is_some_and(|op| self.is_new_deletion(op)),
+impl Erasable {
+    pub(super) fn before(shard: &Shard, entry: &log::LogEntry) -> Self {
+        Self {
+            level: shard.core.level,
+            rooms: shard.core.rooms.len(),
+            trash: shard.features.playlists.trash.all.lists.clone(),
+            is_deletion: entry.op.as_ref().is_some_and(|op| is_new_deletion(shard, op)),
         }
     }
 
-    pub(super) fn count_erasure(&mut self, before: &Erasable, outcome: &Outcome) {
-        let is_deleted = before.is_deletion && matches!(Answer::from_outcome(outcome), Some(Ok(_)));
-        let is_room_closed = self.core.rooms.len() < before.rooms;
+    /// Counts the entry if it has erased anything.
+    pub(super) fn count(&self, shard: &mut Shard, outcome: &Outcome) {
+        let is_deleted = self.is_deletion && matches!(Answer::from_outcome(outcome), Some(Ok(_)));
+        let is_room_closed = shard.core.rooms.len() < self.rooms;
         // The log of an earlier run may hold erasures that its level did not count, and the
         // readable addresses of stations that are over.
         let is_upgraded =
-            before.level < FeatureLevel::PRIVATE && self.epoch.term > 1 && before.rooms > 0;
-        if is_deleted || is_room_closed || is_upgraded || self.has_left_trash(&before.trash) {
-            self.other_erasures = self.other_erasures.saturating_add(1);
+            self.level < FeatureLevel::PRIVATE && shard.epoch.term > 1 && self.rooms > 0;
+        if is_deleted || is_room_closed || is_upgraded || self.has_left_trash(shard) {
+            shard.other_erasures = shard.other_erasures.saturating_add(1);
         }
     }
 
-    /// Whether one of these deleted playlists is gone now, and was not restored.
-    fn has_left_trash(&self, before: &OrdMap<u64, Deleted>) -> bool {
-        let playlists = &self.features.playlists;
+    /// Whether a playlist that was in the trash is gone now, and was not restored.
+    fn has_left_trash(&self, shard: &Shard) -> bool {
+        let playlists = &shard.features.playlists;
         let now = &playlists.trash.all.lists;
-        if before.is_empty() || before.ptr_eq(now) {
+        if self.trash.is_empty() || self.trash.ptr_eq(now) {
             return false;
         }
 
-        let mut left = before.iter().filter(|(revision, _)| !now.contains_key(*revision));
+        let mut left = self.trash.iter().filter(|(revision, _)| !now.contains_key(*revision));
         left.any(|(_, deleted)| !playlists.lists.contains_key(&deleted.list.id))
     }
+}
 
-    /// Whether an operation deletes data of a feature, and is not the repeat of a request.
-    fn is_new_deletion(&self, op: &Op) -> bool {
-        match op {
-            Op::Library(change) => {
-                let is_new = |caller| self.answer_to(caller).is_none();
-                change.kind.as_ref().is_some_and(is_deletion)
-                    && change.caller.as_ref().is_none_or(is_new)
-            }
-            Op::Plays(change) => matches!(change.kind, Some(plays_change::Kind::Fold(_))),
-            _ => false,
+/// Whether an operation deletes data of a feature, and is not the repeat of a request.
+fn is_new_deletion(shard: &Shard, op: &Op) -> bool {
+    match op {
+        Op::Library(change) => {
+            let is_new = |caller| shard.answer_to(caller).is_none();
+            change.kind.as_ref().is_some_and(is_deletion)
+                && change.caller.as_ref().is_none_or(is_new)
         }
+        Op::Plays(change) => matches!(change.kind, Some(plays_change::Kind::Fold(_))),
+        _ => false,
     }
 }
 

@@ -124,6 +124,29 @@ impl Shard {
         node < self.next_node
             && !self.replacements.values().any(|&holder| holder == Holder::Node(node))
     }
+
+    /// The stamp of the last removal of a node, or 0. A key is used for new secrets only in the
+    /// epoch in which it was made.
+    pub fn key_epoch(&self) -> i64 {
+        self.key_epoch
+    }
+
+    /// The ids of the keys that decrypt the addresses of feeds and stations.
+    pub fn address_keys(&self) -> impl Iterator<Item = u64> {
+        let features = &self.features;
+        let stations = features.stations.sealing_keys().chain(features.live.sealing_keys());
+        features.subscriptions.sealing_keys().chain(stations)
+    }
+
+    /// Retires the keys that nodes share outside the log, since a removed machine may keep them.
+    /// The app passwords and the links that they reveal end, and a new epoch begins. The old keys
+    /// still decrypt what was stored before.
+    pub(super) fn retire_keys(&mut self) {
+        let now = self.core.aged(self.core.last_stamp);
+        self.key_epoch = self.core.last_stamp.0;
+        self.core.people.app_passwords.end_passwords();
+        self.core.people.end_stored_links(now);
+    }
 }
 
 #[cfg(test)]

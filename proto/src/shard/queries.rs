@@ -14,12 +14,13 @@ use super::features::stations::StationLists;
 use super::features::subscriptions::Subscriptions;
 use super::features::wishes::WishLists;
 use super::features::{Features, View};
+use super::weight::MIB_BYTES;
 use super::{Core, Shard};
 use crate::author::{Author, User};
 use crate::command::{Command, Rejection};
 use crate::crossfade::Metadata;
 use crate::denial::Denial;
-use crate::ids::{PersonId, RoomCode, TrackId};
+use crate::ids::{DeviceId, PersonId, RoomCode, TrackId};
 use crate::library::{Item, ItemId, ItemState, Library, Member, Selection, Viewer};
 use crate::people::Person;
 use crate::playlists::Playlists;
@@ -27,6 +28,7 @@ use crate::plays::Plays;
 use crate::plays::scrobbling::Scrobbling;
 use crate::room::Room;
 use crate::rules::Role;
+use crate::settings::{Cap, Settings};
 use crate::speakers::Speakers;
 use crate::time::SharedTime;
 use crate::wire::log::v1 as log;
@@ -394,6 +396,48 @@ impl Shard {
     /// from a viewer.
     pub fn restriction_in(&self, viewer: &Viewer, selection: Selection) -> Option<Rejection> {
         self.view().restriction_in(viewer, selection)
+    }
+
+    /// Whether this very device was logged out, by itself or by name.
+    pub fn was_logged_out(&self, device: DeviceId) -> bool {
+        self.features.logouts.has_device(device)
+    }
+
+    /// Whether an account was deleted. Its absence does not show that, since a restored cluster
+    /// also lacks the accounts that are newer than its backup.
+    pub fn was_deleted(&self, person: PersonId) -> bool {
+        self.features.logouts.has_account(person)
+    }
+
+    /// The settings in force.
+    pub fn settings(&self) -> &Settings {
+        &self.core.settings
+    }
+
+    /// How much of a cap is in use, which may exceed a lowered cap. `None` for the caps on a single
+    /// room or invite.
+    pub fn used(&self, cap: Cap) -> Option<usize> {
+        match cap {
+            Cap::Accounts => Some(self.core.people.account_count()),
+            Cap::Guests => Some(self.core.people.guest_count()),
+            Cap::Rooms => Some(self.core.rooms.len()),
+            Cap::Invites => Some(self.core.people.invite_count()),
+            Cap::Sessions => Some(self.sessions.count()),
+            Cap::StateMib => Some(self.core.rooms_weight.div_ceil(MIB_BYTES) as usize),
+            Cap::Members | Cap::InviteUses => None,
+        }
+    }
+
+    /// The weight of all rooms, in bytes. It is at most [`Cap::StateMib`], except for what predates
+    /// that limit and for the history of repeating queues.
+    pub fn held(&self) -> u64 {
+        self.core.rooms_weight
+    }
+
+    /// A number that rises with each log entry that erases somebody's data.
+    pub fn erasures(&self) -> u64 {
+        let playlists = self.features.playlists.trash.erasures;
+        self.core.people.forgotten().saturating_add(playlists).saturating_add(self.other_erasures)
     }
 }
 

@@ -10,7 +10,7 @@ use crate::convert::Malformed;
 use crate::ids::{DeviceId, PersonId};
 use crate::people::secrets::digest;
 use crate::people::{Actor, Change, Kind, People, Request};
-use crate::shard::{Core, Shard};
+use crate::shard::Core;
 use crate::wire::log::v1 as log;
 
 /// This many take 160 kB. A device whose logout has been dropped only locks its downloads.
@@ -58,18 +58,13 @@ impl Logouts {
             self.0.pop_front();
         }
     }
-}
 
-impl Shard {
-    /// Whether this very device was logged out, by itself or by name.
-    pub fn was_logged_out(&self, device: DeviceId) -> bool {
-        self.features.logouts.0.contains(&Logout::of_device(device))
+    pub fn has_device(&self, device: DeviceId) -> bool {
+        self.0.contains(&Logout::of_device(device))
     }
 
-    /// Whether an account was deleted. Its absence does not show that, since a restored cluster
-    /// also lacks the accounts that are newer than its backup.
-    pub fn was_deleted(&self, person: PersonId) -> bool {
-        self.features.logouts.0.contains(&Logout::of_account(person))
+    pub fn has_account(&self, person: PersonId) -> bool {
+        self.0.contains(&Logout::of_account(person))
     }
 }
 

@@ -71,7 +71,7 @@ impl Shard {
             && came_unix.is_some_and(|came| now_unix.saturating_sub(came) < RETURN_RETRY_SECS)
     }
 
-    /// Refuses a token to a guest whose stays have ended, and a link that would not begin a new one.
+    /// Refuses a token to a guest whose stays have ended, and a link that would begin no new one.
     pub(super) fn check_stay(&self, request: &Request, now_unix: i64) -> Result<(), Denial> {
         let Some(guest) = self.core.people.guest_of(request) else { return Ok(()) };
         let Change::Accept(link) = request.change else {

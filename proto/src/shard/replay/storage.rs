@@ -72,7 +72,7 @@ rules! {
     /// Only deleted people, and playlists that their owners erased, were counted.
     fn count_erasure(shard: &mut Shard, before: &Erasable, outcome: &Outcome) {
         ..PRIVATE => (),
-        _ => shard.count_erasure(before, outcome),
+        _ => before.count(shard, outcome),
     }
 
     /// Every entry of a snapshot had its song.
