@@ -119,7 +119,7 @@ type AccountCall =
   | Call<{ action: 'delete'; person: string }>
   | Call<{ action: 'set_operator'; person: string; is_operator: boolean }>
   | Call<{ action: 'people' }, { people: Account[]; walls?: string[] }>
-  | Call<{ action: 'invites' }, { invites: Invite[] }>
+  | Call<{ action: 'invites' }, { invites: Invite[]; may_invite_accounts?: boolean }>
   | Call<{ action: 'invite'; purpose: Purpose; secret: string; lifetime_secs: number }, { invite: Invite }>
   | Call<{ action: 'withdraw'; invite: string }>;
 
