@@ -2,7 +2,7 @@
 
 mod changes;
 mod erasure;
-mod publisher;
+pub mod publisher;
 mod restores;
 
 use std::fs;
