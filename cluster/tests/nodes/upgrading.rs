@@ -196,6 +196,7 @@ async fn a_new_cluster_asks_for_no_upgrade() {
         jam.done(&["create", "Friday"]).await;
         let ran = jam.run(command);
         assert_eq!(ran.code, 0, "{ran:?}");
+        assert_eq!(cluster.status(1).await.expect("it runs").level, FeatureLevel::CURRENT.0);
         assert!(!cluster.data(1).join("backups").exists(), "it has nothing to back up");
     }
 }

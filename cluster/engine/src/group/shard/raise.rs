@@ -70,13 +70,18 @@ impl Group {
         }
     }
 
-    /// Raises a new cluster to the floor. No member is asked: an older build has no data to lose,
-    /// and a member that fails now must not keep the others from serving.
+    /// Raises a new cluster as far as all members allow, so that it stores nothing by older rules.
+    /// It reaches the floor in any case: an older build has no data to lose, and a member that
+    /// fails now must not keep the others from serving.
     pub(crate) async fn raise_if_new(&self) -> Result<(), ProposeError> {
-        if self.read(is_new) {
-            self.commit_raise(FeatureLevel::FLOOR, Phase::Opening).await?;
+        if !self.read(is_new) {
+            return Ok(());
         }
-        Ok(())
+
+        let floor = FeatureLevel::FLOOR;
+        let members = self.inner.handle.member_levels().await;
+        let level = decide(floor, &members, /* force */ false).unwrap_or(floor);
+        self.commit_raise(level, Phase::Opening).await.map(drop)
     }
 
     async fn raise_if_unanimous(&self, phase: Phase) -> Result<FeatureLevel, RaiseError> {
