@@ -91,6 +91,11 @@ pub(super) fn is_readable(view: View<'_>, user: &User, list: &Playlist, source: 
 pub(in crate::shard) fn reads_private_mirrors(core: &Core, user: &User, source: SourceId) -> bool {
     let Some(person) = user.id().and_then(|id| core.people.get(id)) else { return false };
     let Some(source) = core.library.source(source) else { return false };
+    // Its node id is that of an earlier cluster, and may be somebody else's machine now.
+    if source.is_restored {
+        return false;
+    }
+
     match core.hostings.user_of(source.node) {
         Some(host) => host == person.id,
         None => person.kind == Kind::Operator,

@@ -65,3 +65,14 @@ fn a_private_mirror_is_for_the_host_or_else_the_operators() {
     lists.mirror("public");
     assert_eq!(lists.readers_of_mirror(), [OPERATOR, BOB, CAT]);
 }
+
+#[test]
+fn a_recovery_gives_a_private_mirror_to_nobody_else() {
+    let mut lists = Lists::new();
+    lists.0.apply(Op::RaiseLevel(log::RaiseLevel { level: FeatureLevel::PRIVATE.0 }));
+    lists.mirror("private");
+    assert_eq!(lists.readers_of_mirror(), [OPERATOR]);
+
+    lists.0.shard = lists.0.shard.clone().refounded().expect("a state");
+    assert_eq!(lists.readers_of_mirror(), NOBODY);
+}
