@@ -13,7 +13,13 @@ const SAMPLE_BYTES_MAX: usize = 1 << 20;
 const EVIDENCE_BYTES_MIN: usize = 7;
 /// chardetng takes its prior as a top-level domain. Of those that expect Windows-1252, this one
 /// still lets a word such as `Кино` through.
-const PRIOR: &[u8] = b"is";
+const WESTERN_PRIOR: &[u8] = b"is";
+/// chardetng reads hiragana in Shift JIS as Cyrillic letters in quotes, unless kanji outweigh them.
+/// This prior rules that out, and has no effect on text that is not valid Shift JIS.
+const JAPANESE_PRIOR: &[u8] = b"jp";
+/// The bytes of a hiragana also spell `Ва` in code page 866, but never this often.
+const HIRAGANA_MIN: usize = 3;
+const BYTES_PER_HIRAGANA_MAX: usize = 6;
 
 /// Decodes a whole file, or another text that stands alone. A byte order mark is removed.
 pub fn decode_text(bytes: &[u8]) -> String {
@@ -26,12 +32,13 @@ pub struct TextDecoder {
     detector: Box<EncodingDetector>,
     sample_bytes_left: usize,
     non_ascii_bytes: usize,
+    hiragana: usize,
 }
 
 impl Default for TextDecoder {
     fn default() -> Self {
         let detector = Box::new(EncodingDetector::new(Iso2022JpDetection::Deny));
-        Self { detector, sample_bytes_left: SAMPLE_BYTES_MAX, non_ascii_bytes: 0 }
+        Self { detector, sample_bytes_left: SAMPLE_BYTES_MAX, non_ascii_bytes: 0, hiragana: 0 }
     }
 }
 
@@ -56,17 +63,30 @@ impl TextDecoder {
             let part = &part[..part.len().min(self.sample_bytes_left)];
             self.sample_bytes_left -= part.len();
             self.non_ascii_bytes += part.iter().filter(|byte| !byte.is_ascii()).count();
+            self.hiragana += part.windows(2).filter(|pair| is_hiragana(pair)).count();
             self.detector.feed(part, false);
         }
     }
 
     /// Decodes one of the texts. A byte order mark is removed.
     pub fn decode(&self, text: &[u8]) -> String {
-        let prior = (self.non_ascii_bytes < EVIDENCE_BYTES_MIN).then_some(PRIOR);
-        let detected = || self.detector.guess(prior, Utf8Detection::Deny);
+        let detected = || self.detector.guess(self.prior(), Utf8Detection::Deny);
         let encoding = known_encoding(text).unwrap_or_else(detected);
         encoding.decode_with_bom_removal(text).0.into_owned()
     }
+
+    fn prior(&self) -> Option<&'static [u8]> {
+        let hiragana_needed = HIRAGANA_MIN.max(self.non_ascii_bytes / BYTES_PER_HIRAGANA_MAX);
+        if self.hiragana >= hiragana_needed {
+            return Some(JAPANESE_PRIOR);
+        }
+        (self.non_ascii_bytes < EVIDENCE_BYTES_MIN).then_some(WESTERN_PRIOR)
+    }
+}
+
+/// Whether two bytes are a hiragana in Shift JIS.
+fn is_hiragana(pair: &[u8]) -> bool {
+    matches!(pair, [0x82, 0x9f..=0xf1])
 }
 
 fn known_encoding(text: &[u8]) -> Option<&'static Encoding> {
@@ -104,7 +124,7 @@ pub(crate) fn latin1_bytes(text: &str) -> Option<Vec<u8>> {
 
 #[cfg(test)]
 mod tests {
-    use encoding_rs::{ISO_8859_15, WINDOWS_1251, WINDOWS_1252};
+    use encoding_rs::{ISO_8859_15, SHIFT_JIS, WINDOWS_1251, WINDOWS_1252};
 
     use super::*;
 
@@ -119,6 +139,17 @@ mod tests {
 
         let icelandic = "Sigur Rós - Ágætis byrjun - Viðrar vel til loftárása";
         assert_eq!(decode_text(&WINDOWS_1252.encode(icelandic).0), icelandic);
+    }
+
+    #[test]
+    fn hiragana_are_not_read_as_cyrillic() {
+        for text in [
+            "さくら",
+            "坂本九\n坂本九.flac\n上を向いて歩こう",
+            "[00:01.00]きょうは いい てんきですね\n[00:05.00]空を見あげて あるいてゆこう",
+        ] {
+            assert_eq!(decode_text(&SHIFT_JIS.encode(text).0), text);
+        }
     }
 
     #[test]
