@@ -55,7 +55,9 @@ impl Options {
         let store = Store::open(&folder)?;
         if !Ledger::read(&store)?.is_logged_out {
             Ledger::log_out(&store)?;
-            self.output().remark("your downloads are locked until you log in again");
+            self.output().remark(
+                "your downloads are locked until you log in again; `jam logout` would remove them",
+            );
         }
         Ok(())
     }
