@@ -48,8 +48,10 @@ const SILENCE_TIMEOUT: Duration = Duration::from_secs(4);
 const PAUSE_MAX: Duration = Duration::from_secs(2);
 /// How often the follower checks whether the node is up to date.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
-/// The refusals that are never transient, and so end the follower.
-const FINAL: [ErrorCode; 3] = [ErrorCode::LoggedOut, ErrorCode::NotMember, ErrorCode::RoomClosed];
+/// The refusals that are never transient, and so end the follower. `InviteVoid` is the end of a
+/// guest's stay.
+const FINAL: [ErrorCode; 4] =
+    [ErrorCode::LoggedOut, ErrorCode::InviteVoid, ErrorCode::NotMember, ErrorCode::RoomClosed];
 
 /// The inputs and outputs of a follower.
 pub struct FollowConfig {
