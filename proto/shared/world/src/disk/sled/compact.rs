@@ -117,12 +117,24 @@ fn copy_entries(from: &Sled, to: &Sled) -> io::Result<()> {
 /// Does the last rename of a replacement if it is due, and deletes what a replacement has left.
 fn finish_replacement(folder: &Path) -> io::Result<()> {
     let incoming = folder.with_extension(INCOMING);
+    let replaced = folder.with_extension(DISCARDABLE);
     if incoming.try_exists()? && !folder.try_exists()? {
         rename_durably(&incoming, folder)?;
     }
 
+    // No step leaves all three. Another build has then started between two of them.
+    if incoming.try_exists()? && replaced.try_exists()? {
+        let message = format!(
+            "{} was made during an unfinished compaction, and {} has the data from before; move \
+             the first one away",
+            folder.display(),
+            incoming.display(),
+        );
+        return Err(io::Error::other(message));
+    }
+
     remove_folder(&incoming)?;
-    remove_folder(&folder.with_extension(DISCARDABLE))
+    remove_folder(&replaced)
 }
 
 fn rename_durably(from: &Path, to: &Path) -> io::Result<()> {
