@@ -63,7 +63,7 @@ impl ExportService {
             let features = state.export_features(&owner).into_iter();
             fields.extend(features.map(|(name, value)| (name, json!(value))));
             fields.extend([
-                ("stations", json!(stations)),
+                ("stations", stations.iter().map(station).collect()),
                 ("privacy", json!(privacy)),
                 ("app_passwords", passwords.iter().map(app_password_record).collect()),
                 ("invites", invites.iter().map(invite_record).collect()),
@@ -204,5 +204,15 @@ fn sleep_timer_record(timer: &wire::SleepTimer) -> Value {
         "at_ms": timer.at_ms,
         "after_song": timer.after_song,
         "mutes": timer.mutes,
+    })
+}
+
+fn station(station: &wire::Station) -> Value {
+    json!({
+        "id": station.id,
+        "name": station.name,
+        "url": station.url,
+        "homepage": station.homepage,
+        "added_unix": station.added_unix,
     })
 }
