@@ -23,6 +23,7 @@ journey_tests=$(listed_filter journeys.txt)
 realtime_tests="binary(/^(browser|failover|sound)$/) | $(listed_filter realtime.txt)"
 process_tests="binary(/^(commands|nodes|system)$/) - ($journey_tests | $realtime_tests)"
 plan_tests='binary(=simulated) & test(/^(changes|departures|plans)::/) | binary(=sim_repeats) | binary(=parts) & test(/^time::/)'
+plan_tests+=' | binary(=rules) & test(/^leaks::/) - test(=leaks::every_route_has_an_entry)'
 # Models, codecs and simulations, which only compute.
 computing='binary(/^(checker|media|model|rules|simulated|stories)$/) | package(jam-proto)'
 compute_tests="($computing) - ($plan_tests | $realtime_tests)"

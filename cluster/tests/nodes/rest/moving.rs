@@ -4,6 +4,8 @@
 use std::fs;
 
 use jam_proto::people::Purpose;
+use jam_proto::wire::v1::PrivacyRequest;
+use jam_proto::wire::v1::plays_client::PlaysClient;
 use serde_json::{Value, json};
 
 use super::app::{App, Home, list, names, text};
@@ -70,11 +72,20 @@ async fn ties_follow_own_likes_and_plays_and_then_a_crowd() {
     let olga = home.olga().await;
     let unranked = first(&olga);
     assert_ne!(unranked, "D");
+    let mut tokens = Vec::new();
     for name in ["Ann", "Kim", "Sam"] {
-        assert_eq!(first(&olga), unranked);
-        let other = home.app(home.site.invite(name, Purpose::Account).await);
+        let token = home.site.invite(name, Purpose::Account).await;
+        let other = home.app(token.clone());
         other.ok("scrobble?id={D}");
         assert_eq!(first(&other), "D");
+        tokens.push(token);
+    }
+
+    // Listening in an app is private until each of them shares it.
+    for token in tokens {
+        assert_eq!(first(&olga), unranked);
+        let share = PrivacyRequest { listening_now: Some(true), ..Default::default() };
+        PlaysClient::new(home.site.at(1, &token)).privacy(share).await.expect("a new setting");
     }
     assert_eq!(first(&olga), "D");
     olga.ok("star?id={C}");

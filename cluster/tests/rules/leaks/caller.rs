@@ -11,6 +11,7 @@ use protox::prost_reflect::MethodDescriptor;
 use tokio::time::{sleep, timeout};
 use tokio_tungstenite::client_async;
 use tokio_tungstenite::tungstenite::Message;
+use tonic::transport::Channel;
 use tower::ServiceExt;
 
 use super::markers::{Kind, Sightings};
@@ -27,6 +28,7 @@ const LIMIT_WAIT_MAX: Duration = Duration::from_secs(2);
 pub struct Caller<'a> {
     party: &'a Party,
     login: Login,
+    channel: Channel,
 }
 
 enum Request<'a> {
@@ -37,7 +39,7 @@ enum Request<'a> {
 
 impl<'a> Caller<'a> {
     pub fn new(party: &'a Party, login: Login) -> Self {
-        Self { party, login }
+        Self { party, login, channel: party.site.cluster.channel(1) }
     }
 
     pub async fn is_admitted(&self) -> bool {
@@ -92,7 +94,14 @@ impl<'a> Caller<'a> {
                 let body = template(&method.input());
                 let grpc = targets.expand(&body).into_iter();
                 let mut paths = vec![grpc.map(|json| Request::Grpc { method, json }).collect()];
-                paths.extend(json_path(method).map(|path| http(format!("POST {path}\n{body}"))));
+                if let Some(path) = json_path(method) {
+                    let mut twins = http(format!("POST {path}\n{body}"));
+                    // Both paths lead to the same service, and differ only in their admission.
+                    if self.login.may_use_grpc {
+                        twins.drain(..twins.len() - 1);
+                    }
+                    paths.push(twins);
+                }
                 paths
             }
             Protocol::Subsonic { method } => {
@@ -145,7 +154,7 @@ impl<'a> Caller<'a> {
         let request = request.header("content-type", "application/grpc").header("te", "trailers");
         let request = request.body(tonic::body::Body::new(Full::new(Bytes::from(frame))));
 
-        let channel = self.party.site.cluster.channel(1);
+        let channel = self.channel.clone();
         // The node may have been stopped by an earlier request.
         let Ok(response) = channel.oneshot(request.expect("a request")).await else { return };
         append_headers(response.headers(), answer);

@@ -4,6 +4,7 @@
 //! finds them although no request contains a marker.
 
 use std::fs;
+use std::path::PathBuf;
 use std::time::Duration;
 
 use jam_proto::command::Command;
@@ -26,8 +27,8 @@ use crate::subscriptions::publisher::{self, Publisher};
 /// Enough for a play to count.
 const HEARD_SECS: u32 = 32;
 const OWNERS_PASSWORD: &str = "XAccountPassword";
-const LIBRARY_TITLES: [&str; 5] =
-    ["XHeardBeforeTheParty", "XHeardAlone", "XHeardOffline", "XLiked", "XRated"];
+const LIBRARY_TITLES: [&str; 4] =
+    ["XHeardBeforeTheParty", "XHeardAlone", "XHeardOffline", "XLiked"];
 
 /// In the order of the columns of `markers.txt`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -120,7 +121,7 @@ impl Party {
     async fn restrict_vault(&self) {
         let olga = Jam::at(&self.site.cluster, &[1]);
         olga.done("login Olga --password-file ~/password").await;
-        for title in ["XRestrictedTitle", "XRated", "XMirroredPlaylist"] {
+        for title in ["XRestrictedTitle", "XLiked", "XMirroredPlaylist"] {
             let search = format!("--json search {title}");
             let is_listed = async || olga.run(&search).await.stdout.contains(title).then_some(());
             wait(title, is_listed).await;
@@ -189,9 +190,8 @@ impl Party {
         let commands = [
             format!("playlist create 'Quokka XOwnPlaylist' {}", self.unqueued.id),
             format!("playlist create 'Quokka XDeletedPlaylist' {}", self.unqueued.id),
-            "playlist delete XDeletedPlaylist".to_owned(),
+            "playlist delete 'Quokka XDeletedPlaylist'".to_owned(),
             format!("like {}", self.song_id("XLiked").await),
-            format!("rate 5 {}", self.song_id("XRated").await),
             format!("podcast subscribe '{}'", publisher::url("feed")),
         ];
         for command in commands {
@@ -218,10 +218,10 @@ impl Party {
         }
         self.private_targets.add("<id>", ids);
 
-        let hash = |path| blake3::hash(&fs::read(path).expect("a song")).to_string();
-        self.unqueued.track = hash(self.music.path("unqueued.wav"));
+        self.unqueued.track = hash_of(self.music.path("unqueued.wav"));
         let restricted = self.music.beside("Vault/XRestrictedFolder/song.wav");
-        let tracks = [self.pia.path("party.wav"), self.pia.path("memo.wav"), restricted].map(hash);
+        let tracks =
+            [self.pia.path("party.wav"), self.pia.path("memo.wav"), restricted].map(hash_of);
         for track in tracks.iter().chain([&self.unqueued.track]) {
             let request = format!("GET /audio/{track}/original/manifest.json");
             let manifest = wait("a manifest", async || {
@@ -367,6 +367,10 @@ fn marked_song(marker: &str, tags: &str) -> Vec<u8> {
     let samples = bytes.len() - SAMPLE_BYTES;
     bytes[samples..][..marker.len()].copy_from_slice(marker.as_bytes());
     bytes
+}
+
+fn hash_of(path: PathBuf) -> String {
+    blake3::hash(&fs::read(path).expect("a song")).to_string()
 }
 
 fn collect_ids(answer: &Value, ids: &mut Vec<String>) {

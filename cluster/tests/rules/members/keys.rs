@@ -29,6 +29,10 @@ async fn link_on_wall(site: &Site, create: bool) -> String {
     text(&post(site, "/web/wall", body).await, "secret").to_owned()
 }
 
+async fn is_open(site: &Site, link: &str) -> bool {
+    post(site, "/web/preview", json!({"invite": link})).await["invite"].is_object()
+}
+
 async fn new_app_password(olga: &Jam, name: &str) -> String {
     text(&olga.done(&format!("app-password create {name}")).await, "password").to_owned()
 }
@@ -58,14 +62,13 @@ async fn a_removal_ends_app_passwords_and_links_and_new_secrets_get_new_keys() {
     save_station(&site, OLD_STATION).await;
     let known = [site.file(3, "app-keys").await, site.file(3, "feed-keys").await];
     assert!(logs_in(&site, &old_password).await);
+    assert!(is_open(&site, &old_link).await);
 
     olga.all_ready().await;
     olga.expect_shown("cluster remove 3", "app passwords").await;
     assert!(!logs_in(&site, &old_password).await);
     assert_ne!(link_on_wall(&site, /* create */ false).await, old_link);
-    let preview = json!({"invite": old_link}).to_string();
-    let refusal = site.cluster.http(1, "POST /web/preview", "", &preview).await;
-    assert!(refusal.contains("invite_void"), "{refusal}");
+    assert!(!is_open(&site, &old_link).await);
 
     let new_password = new_app_password(&olga, "phone").await;
     save_station(&site, NEW_STATION).await;

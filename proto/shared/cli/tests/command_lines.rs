@@ -190,7 +190,8 @@ fn every_command_has_help_with_an_example_and_variables() {
                 let is_named =
                     ["=", "]"].iter().any(|end| description.contains(&format!("{variable}{end}")));
                 let is_typed_only = words.first().is_some_and(|verb| verb == "host")
-                    && ["keep-logins", "recover", "restore", "yes"].contains(&flag.as_str());
+                    && ["keep-logins", "login-link", "recover", "restore", "yes"]
+                        .contains(&flag.as_str());
                 assert_eq!(
                     is_named, !is_typed_only,
                     "{what} --{flag} and {variable}: {description}"
