@@ -22,9 +22,11 @@ const CRYSTAL_PPB_MAX: i64 = 100_000;
 const STEERED_PPB_MAX: i64 = 1_000;
 /// The largest error of a wall clock that has been set.
 const WALL_ERROR_NS_MAX: i64 = 50 * MILLISECOND_NS;
-/// The largest error of a wall clock that has never been set. A node refuses the guests of another
-/// whose date is a day behind its own, so two clocks must differ by less, even after some jumps.
-const UNSET_WALL_ERROR_NS_MAX: i64 = 4 * 3600 * SECOND_NS;
+/// The largest error of a wall clock that has never been set.
+const UNSET_WALL_ERROR_NS_MAX: i64 = 40 * DAY_NS;
+/// A node refuses the guests of another whose date is a day behind its own. Where guests must get
+/// in, two clocks differ by less, even after some jumps.
+const GUESTS_WALL_ERROR_NS_MAX: i64 = 4 * 3600 * SECOND_NS;
 /// 2030-01-01, which a correct wall clock shows when a simulation begins.
 const EPOCH: Duration = Duration::from_secs(1_893_456_000);
 /// How far into a step a reading may be. It is less than a step at any clock rate, so that clocks
@@ -124,6 +126,13 @@ impl Clocks {
     /// Moves the wall clock forward, or backward if `by_ns` is negative.
     pub(super) fn jump_wall(&self, by_ns: i64) {
         self.state().wall_offset_ns += by_ns;
+    }
+
+    /// Sets the wall clock well enough for a node that serves guests.
+    pub(super) fn set_date_for_guests(&self) {
+        let mut state = self.state();
+        state.wall_offset_ns =
+            state.wall_offset_ns.clamp(-GUESTS_WALL_ERROR_NS_MAX, GUESTS_WALL_ERROR_NS_MAX);
     }
 
     /// Whether the machine is suspended.

@@ -101,6 +101,9 @@ impl SimNode {
         certificates: Option<Arc<Certificates>>,
     ) -> anyhow::Result<Self> {
         machine.disk().set_pace(PACE);
+        if plan.people {
+            machine.clocks().set_date_for_guests();
+        }
 
         let sim_node = Self {
             node_id,
