@@ -318,7 +318,10 @@ function jamWith(passwords, ...words) {
 
 async function logOut() {
   await tab.load(`${server.url}/account`);
-  await Promise.all([tab.page.waitForNavigation(), tab.tap('#log-out')]);
+  // `waitForNavigation` would also end at a change of the history, which comes before the logout.
+  const reloaded = new Promise((resolve) => tab.page.once('load', resolve));
+  await tab.tap('#log-out');
+  await reloaded;
 }
 
 const NEW_PASSWORD = 'battery staple';
@@ -349,7 +352,7 @@ test('a new password locks the downloads and their unreported plays until their 
   assert.doesNotMatch(await tab.run(() => document.querySelector('#view').textContent), /Amber Harbour/);
   await logOut();
   assert.equal(await tab.run(storedParts), annsParts);
-  assert.equal(server.jam('stats', '--state-dir', `${server.dir}/bob`).plays, 0);
+  assert.deepEqual(server.jam('stats', '--state-dir', `${server.dir}/bob`), {}, 'Bob has no plays');
 
   await tab.logIn(server.url, 'Ann', NEW_PASSWORD);
   await until('the play', () => server.jam('stats').plays > plays);

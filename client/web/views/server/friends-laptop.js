@@ -24,7 +24,7 @@ export async function friendsLaptopSteps() {
     h('p', '', t('Your friend opens this link and then the guest link, and drops songs on the library to share them.')),
     copyBox(link),
     h('p', 'quiet', plural(LINK_DAYS, 'It works once, within {{count}} day.', 'It works once, within {{count}} days.')),
-    snippet(t('Or in a terminal, with the guest link in place of {{word}}:', { word: 'LINK' }), commands.join('\n')),
+    snippet(t('Or in a terminal, with the guest link in the last line:'), commands.join('\n')),
     isLoopback(link) && caution(t('This link works only on this computer, because the server has no network address.')),
   ];
 }
