@@ -200,9 +200,10 @@ stage_web() { tests --online --profile ignored --run-ignored all -E 'binary(brow
 stage_app_journey() { suites 1 "$browser_journey"; }
 
 stage_app() {
-    local files
-    mapfile -t files < <(printf '%s\n' client/web/tests/app/*.test.js | grep -vxF "$browser_journey")
-    suites "$(nproc)" "${files[@]}"
+    # The longest suite starts first, so that no core idles at the end.
+    local files longest=client/web/tests/app/pseudo-language.test.js
+    mapfile -t files < <(printf '%s\n' client/web/tests/app/*.test.js | grep -vxF -e "$browser_journey" -e "$longest")
+    suites "$(nproc)" "$longest" "${files[@]}"
 }
 
 stage_daily() { suites 1 client/web/tests/app/daily/*.test.js; }
